@@ -1,5 +1,10 @@
 """The scheduling cycle of kube-scheduler 1.11 for a single pod.
 
+It answers "where would 1.11 put this pod, and if nowhere, why not?". The cycle filters the nodes
+with predicates, and scores the remaining ones with priorities. If no node remains, it tries
+preemption. The result is an `Attempt`, which has the real scheduler's message and a "trace" for
+each node: the predicates that reject the pod there, with their reasons.
+
 Upstream: pkg/scheduler/core/generic_scheduler.go (v1.11.10), Schedule, PrioritizeNodes, selectHost.
 Differences: if several nodes have the best score, all are reported; upstream takes them in turn.
 """
@@ -48,18 +53,21 @@ class LegacyScheduler(PodByPodScheduler):
         self.policy = policy or ResolvedPolicy()
 
     def hold_verdict(self, pod: PodView, cluster: ClusterView) -> PluginResult | None:
+        """Return why the pod is never tried (another schedulerName), or None if it is tried."""
         if self.serves(pod):
             return None
         name = pod.pod.spec.scheduler_name
         return PluginResult("", (SchedulerNotServed(name, self.scheduler_names),))
 
     def not_modelled(self, pod: PodView) -> tuple[str, ...]:
+        """Return the names of the extenders that filter, score or preempt. None is called."""
         return tuple(extender.name for extender in self.policy.extenders if extender.points)
 
     def unknown_fields(self, pod: PodView) -> tuple[str, ...]:
         return tuple(unknown_fields(pod.pod))
 
     def decisions(self) -> LegacyDecisions:
+        """Return a new cache for the decisions of this scheduler in a simulation."""
         return LegacyDecisions(self, self.rules)
 
     def queue(self, rank: Rank) -> LegacyQueue:
@@ -69,6 +77,7 @@ class LegacyScheduler(PodByPodScheduler):
         return PredicateRules(self.policy, pod, cluster, self.scheduler_names)
 
     def hypothetical_rules(self, pod: PodView, cluster: ClusterView) -> HypotheticalRules:
+        """Return the predicates as they would apply if the errors of the pod's claims were gone."""
         return assume_resolved(self.policy, pod, cluster, self.scheduler_names)
 
     def reads_beyond_node(self, pod: PodView, cluster: ClusterView) -> bool:
@@ -77,6 +86,11 @@ class LegacyScheduler(PodByPodScheduler):
     def _try(
         self, pod: PodView, cluster: ClusterView, *, every_rule: bool, dry_runs: bool
     ) -> Attempt:
+        """Run one scheduling cycle for the pod.
+
+        With `every_rule`, the predicates go on after the first one has rejected a node. With
+        `dry_runs`, preemption is tried for a pod that fits no node.
+        """
         attempt = Attempt(
             pod,
             self.name,
@@ -86,42 +100,51 @@ class LegacyScheduler(PodByPodScheduler):
             unknown_fields=self.unknown_fields(pod),
             can_write_reason=is_legacy_reason,
             round_robin=True,
-            may_reject=tuple(e.name for e in self.policy.extenders if e.filters),
+            may_reject=tuple(
+                extender.name for extender in self.policy.extenders if extender.filters
+            ),
         )
-        held = self.hold_verdict(pod, cluster)
-        if held is not None:
-            return replace(attempt, held=held, message=", ".join(texts_of(held)))
+        never_tried = self.hold_verdict(pod, cluster)
+        if never_tried is not None:
+            return replace(attempt, held=never_tried, message=", ".join(texts_of(never_tried)))
         predicates = self.rules(pod, cluster)
-        if predicates.rejection is not None:
+        if predicates.rejection is not None:  # a claim is missing or is being deleted
             return _fail(attempt, predicates.rejection, error_in(predicates.rejection))
         if not cluster.nodes:
             return replace(attempt, message=NO_NODES)
-        every = every_rule or self.policy.always_check_all_predicates
-        attempt = replace(attempt, traces=predicates.traces(cluster, every=every))
+
+        run_all_predicates = every_rule or self.policy.always_check_all_predicates
+        attempt = replace(attempt, traces=predicates.traces(cluster, every=run_all_predicates))
         reported = [predicates.reported_verdicts(trace) for trace in attempt.traces.values()]
+        # An error of a predicate on one node fails the whole cycle, even if other nodes fit.
         errors = [verdict for verdicts in reported for verdict in verdicts if error_in(verdict)]
         if errors:
             return _fail(attempt, errors[0], join_errors(map(error_in, errors)))
         if attempt.feasible:
             return self._score(attempt, cluster)
         if attempt.outcome is FilterResult.NOT_CHECKED:
+            # A node may fit, but kschedx cannot tell. So there is no message and no preemption.
             return attempt
-        per_node = (
+
+        reasons_per_node = (
             [text for verdict in verdicts for text in texts_of(verdict)] for verdicts in reported
         )
-        tried = (name for name, each in attempt.traces.items() if is_worth_trying(predicates, each))
-        return replace(
-            attempt,
-            message=fit_error(attempt.node_count, per_node=per_node),
-            preemption=preempt(predicates, cluster, tuple(tried), dry_run) if dry_runs else None,
-        )
+        message = fit_error(attempt.node_count, per_node=reasons_per_node)
+        preemption = None
+        if dry_runs:
+            nodes_to_try = tuple(
+                name for name, trace in attempt.traces.items() if is_worth_trying(predicates, trace)
+            )
+            preemption = preempt(predicates, cluster, nodes_to_try, dry_run)
+        return replace(attempt, message=message, preemption=preemption)
 
     def _score(self, attempt: Attempt, cluster: ClusterView) -> Attempt:
+        """Return the attempt with the scores of the nodes that fit, and with the best nodes."""
         priorities = self.policy.priorities
         feasible = attempt.feasible
         weights = tuple((entry.name, entry.weight) for entry in priorities)
         attempt = replace(attempt, weights=weights)
-        if len(feasible) == 1:
+        if len(feasible) == 1:  # upstream takes the only node without scoring it
             return replace(attempt, winners=feasible)
         nodes = [cluster.nodes[name] for name in feasible]
         try:
@@ -129,13 +152,14 @@ class LegacyScheduler(PodByPodScheduler):
         except CycleError as error:
             message = aggregate_error(str(error), len(nodes))
             return replace(attempt, traces={}, weights=(), error=str(error), message=message)
+        # The scores of an extender are unknown, and could put any node first.
         any_may_win = any(extender.scores for extender in self.policy.extenders)
         winners = tuple(sorted(scores)) if any_may_win else top_scorers(scores)
         return replace(attempt, scores=scores, winners=winners)
 
 
 def _fail(attempt: Attempt, rejection: PluginResult, error: str) -> Attempt:
-    """End the attempt with an error that preemption cannot resolve."""
+    """End the attempt with an error. After an error, 1.11 does not try preemption."""
     return replace(
         attempt,
         prefilter=rejection,
@@ -152,12 +176,12 @@ def score_nodes(
 
     Raises CycleError if a priority fails.
     """
-    raw: dict[str, Mapping[str, int]] = {}
+    unweighted: dict[str, Mapping[str, int]] = {}
     weighted: dict[str, dict[str, int]] = {}
     for name, priority, weight in priorities:
         state = priority.prepare_score(pod, cluster, nodes)
-        counted = {node.name: priority.score(state, node) for node in nodes}
-        scores = priority.normalize(state, counted)
-        raw[name] = scores
+        unscaled = {node.name: priority.score(state, node) for node in nodes}
+        scores = priority.normalize(state, unscaled)
+        unweighted[name] = scores
         weighted[name] = {node: score * weight for node, score in scores.items()}
-    return Scores([node.name for node in nodes], weighted, raw)
+    return Scores([node.name for node in nodes], weighted, unweighted)

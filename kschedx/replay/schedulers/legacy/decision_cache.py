@@ -1,6 +1,11 @@
-"""The decisions of 1.11 in a simulation, which look again only at the nodes that have changed.
+"""A cache that speeds up simulations with kube-scheduler 1.11.
 
-Tests check that they equal those of LegacyScheduler.session.
+In a simulated rollout or drain, 1.11 retries every Pending pod after each deletion of a pod,
+although few nodes have changed. This cache remembers why each node rejected a pod, and runs the
+predicates (the filters of 1.11) again only on the changed nodes. It does the same for preemption's
+"dry runs", each of which finds the pods to evict on one node.
+
+Tests check that the decisions equal those of `LegacyScheduler.session`, which has no cache.
 """
 
 from __future__ import annotations
@@ -30,115 +35,149 @@ from kschedx.replay.schedulers.legacy.rules import PredicateRules
 from kschedx.replay.schedulers.legacy.wording import error_in
 
 Prepare = Callable[[PodView, ClusterView], PredicateRules]
+"""A function that prepares the predicates for one pod in one state of the cluster."""
 _MAX_CACHED_RESULTS: Final = 500_000
-"""The limit for the results of predicates, of which each kind of pod has one per node."""
-_MAX_STATES: Final = 3
-"""Each order of events begins with the same state of the predicates, and then leaves it."""
+"""The cache is emptied when it has more results than this. Each entry has one result per node."""
+_MAX_ENTRIES_PER_SPEC: Final = 3
+"""How many cache entries are kept for one pod spec, each for another state of the predicates.
+
+A simulation is repeated with several orders of events. Every run begins with the same state, so the
+entry for that state is worth keeping after the state has changed.
+"""
 
 
 class LegacyDecisions(Decisions):
-    """Caches the rejections of pods that fit no node. Those are retried after every deletion."""
+    """The scheduling decisions for a simulation, with a cache for pods that fit no node."""
 
     def __init__(self, scheduler: Scheduler, prepare: Prepare) -> None:
         super().__init__(scheduler)
         self._prepare = prepare
         self._results: dict[tuple[str, str], list[_NodeResults]] = {}
-        """For each kind of pod, the results with its last few states, the latest first."""
+        """The cache entries by (namespace, pod spec), the most recently used first."""
 
     def session(self, pods: Sequence[PodView], cluster: ClusterView) -> Mapping[str, Decision]:
         return {pod.key: self.decide(pod, cluster) for pod in pods}
 
     def decide(self, pod: PodView, cluster: ClusterView) -> Decision:
         results = self._results_for(pod, cluster)
-        if results is not None and not results.others:
-            return results.refusal(cluster)
+        if results is not None and not results.not_rejecting:
+            return results.decide_unschedulable(cluster)
+        # Scores and errors are not cached, so all other cases take a full scheduling cycle.
         return decision_of(self.scheduler.attempt(pod, cluster, every_rule=False))
 
     def _results_for(self, pod: PodView, cluster: ClusterView) -> _NodeResults | None:
+        """Return the pod's cache entry, updated for `cluster`; None if the cache does not apply."""
         if not (self.scheduler.serves(pod) and cluster.nodes):
             return None
         predicates = self._prepare(pod, cluster)
-        is_plain = not (predicates.not_checked or predicates.policy.always_check_all_predicates)
-        if predicates.rejection or not is_plain:
+        # An entry holds one certain rejection for each node, so it cannot represent these cases.
+        if (
+            predicates.rejection
+            or predicates.not_checked
+            or predicates.policy.always_check_all_predicates
+        ):
             return None
-        if sum(map(len, self._results.values())) * len(cluster.nodes) > _MAX_CACHED_RESULTS:
+
+        entry_count = sum(map(len, self._results.values()))
+        if entry_count * len(cluster.nodes) > _MAX_CACHED_RESULTS:
             self._results.clear()
         recent = self._results.setdefault((pod.namespace, spec_text(pod.pod.spec)), [])
-        results = next((each for each in recent if each.hold_for(predicates)), None)
-        results = results or _NodeResults(predicates)
-        recent[:] = [results, *(each for each in recent if each is not results)][:_MAX_STATES]
+        results = next((entry for entry in recent if entry.is_valid_for(predicates)), None)
+        if results is None:
+            results = _NodeResults(predicates)
+        older = [entry for entry in recent if entry is not results]
+        recent[:] = [results, *older][:_MAX_ENTRIES_PER_SPEC]
         results.update(predicates, cluster)
         return results
 
 
 class _NodeResults:
-    """What the predicates and the dry runs of one kind of pod have found on each node."""
+    """A cache entry: the results of the predicates and of the dry runs on each node.
+
+    Pods with the same namespace, spec and labels share an entry.
+    """
 
     def __init__(self, predicates: PredicateRules) -> None:
         self._predicates = predicates
         self._nodes: Mapping[str, NodeView] = {}
         self._budgets: Mapping[str, PodDisruptionBudget] = {}
         self._rejections: dict[str, tuple[str, frozenset[str]]] = {}
-        """The predicate that rejects the pod, and the subjects of its causes."""
-        self._potential: set[str] = set()
+        """By node name: the predicate that rejects the pod, and reasons like "insufficient cpu"."""
+        self._nodes_to_try: set[str] = set()
+        """The nodes that reject the pod, and on which 1.11 would try preemption."""
         self._dry_runs: dict[str, DryRun] = {}
-        self.others: set[str] = set()
+        self.not_rejecting: set[str] = set()
         """The nodes that fit the pod, or whose result is an error or unknown."""
 
-    def hold_for(self, predicates: PredicateRules) -> bool:
-        """Return whether the predicates have prepared the same, so that only the nodes differ."""
-        own = self._predicates
-        is_alike = own.pod.labels == predicates.pod.labels
-        return is_alike and (own.plugins, own.states) == (predicates.plugins, predicates.states)
+    def is_valid_for(self, predicates: PredicateRules) -> bool:
+        """Return whether `predicates` would give the cached results on every unchanged node."""
+        cached = self._predicates
+        if cached.pod.labels != predicates.pod.labels:
+            return False
+        return (cached.plugins, cached.states) == (predicates.plugins, predicates.states)
 
     def update(self, predicates: PredicateRules, cluster: ClusterView) -> None:
+        """Run the predicates again on the nodes that have changed since the last update."""
+        # Pods that are nominated to a node take up room there, so a new nomination is a change too.
         before = self._predicates.nominated
         now = predicates.nominated
-        held = (name for name in {**before, **now} if before.get(name) != now.get(name))
-        for name in {*changed_keys(self._nodes, cluster.nodes), *held}:
+        renominated = (name for name in {**before, **now} if before.get(name) != now.get(name))
+        for name in {*changed_keys(self._nodes, cluster.nodes), *renominated}:
             self._rejections.pop(name, None)
             self._dry_runs.pop(name, None)
-            self._potential.discard(name)
-            self.others.discard(name)
+            self._nodes_to_try.discard(name)
+            self.not_rejecting.discard(name)
             if name in cluster.nodes:
                 self._record(predicates.trace(cluster.nodes[name], every=False))
-        self._predicates, self._nodes = predicates, cluster.nodes
+        self._predicates = predicates
+        self._nodes = cluster.nodes
 
     def _record(self, trace: NodeTrace) -> None:
-        first = trace.first
-        if first is None or first.outcome <= FilterResult.NOT_CHECKED or error_in(first):
-            self.others.add(trace.node)
+        """Store the result of the predicates on one node."""
+        verdict = trace.first
+        if verdict is None or verdict.outcome <= FilterResult.NOT_CHECKED or error_in(verdict):
+            self.not_rejecting.add(trace.node)
             return
-        self._rejections[trace.node] = first.plugin, frozenset(c.subject() for c in first.causes)
+        reasons = frozenset(cause.subject() for cause in verdict.causes)
+        self._rejections[trace.node] = (verdict.plugin, reasons)
         if is_worth_trying(self._predicates, trace):
-            self._potential.add(trace.node)
+            self._nodes_to_try.add(trace.node)
 
-    def refusal(self, cluster: ClusterView) -> Decision:
-        """Return the decision for a pod that every node rejects."""
+    def decide_unschedulable(self, cluster: ClusterView) -> Decision:
+        """Return the decision for a pod that every node rejects, including any preemption."""
         charge_work(Units.NODE_FILTERED * len(cluster.nodes))
-        self._follow_budgets(cluster.snapshot.all(PodDisruptionBudget))
-        potential = tuple(filter(self._potential.__contains__, cluster.nodes))
-        preemption = preempt(self._predicates, cluster, potential, self._dry_run)
-        totals = Counter(self._rejections.values())
-        causes = Counter[str]()
-        for (_, subjects), nodes in totals.items():
-            causes.update(dict.fromkeys(subjects, nodes))
-        plugins = frozenset(plugin for plugin, _ in totals)
-        count = len(cluster.nodes)
-        unknown = preemption.unknown_reason
-        return Decision((), plugins, sort_by_count(causes), count, preemption, unknown)
+        self._update_budgets(cluster.snapshot.all(PodDisruptionBudget))
+        nodes_to_try = tuple(filter(self._nodes_to_try.__contains__, cluster.nodes))
+        preemption = preempt(self._predicates, cluster, nodes_to_try, self._cached_dry_run)
 
-    def _follow_budgets(self, budgets: Mapping[str, PodDisruptionBudget]) -> None:
-        """Forget the dry runs if a budget has changed that they count: one that allows nothing."""
+        nodes_per_rejection = Counter(self._rejections.values())
+        nodes_per_reason = Counter[str]()
+        for (_, reasons), node_count in nodes_per_rejection.items():
+            nodes_per_reason.update(dict.fromkeys(reasons, node_count))
+        return Decision(
+            winners=(),
+            rejected_by=frozenset(plugin for plugin, _ in nodes_per_rejection),
+            causes=sort_by_count(nodes_per_reason),
+            node_count=len(cluster.nodes),
+            preemption=preemption,
+            unknown_reason=preemption.unknown_reason,
+        )
+
+    def _update_budgets(self, budgets: Mapping[str, PodDisruptionBudget]) -> None:
+        """Store the current PodDisruptionBudgets, and forget the dry runs if they may be stale.
+
+        Preemption in 1.11 considers only budgets that allow no disruption. A change therefore
+        matters only if the budget allows none before the change or after it.
+        """
         before = self._budgets
         self._budgets = budgets
-        versions = (
-            each.get(key) for key in changed_keys(before, budgets) for each in (before, budgets)
-        )
-        if any(budget and budget.status.disruptions_allowed <= 0 for budget in versions):
-            self._dry_runs = {}
+        for key in changed_keys(before, budgets):
+            for budget in (before.get(key), budgets.get(key)):
+                if budget and budget.status.disruptions_allowed <= 0:
+                    self._dry_runs = {}
+                    return
 
-    def _dry_run(
+    def _cached_dry_run(
         self, predicates: PredicateRules, node: NodeView, budgets: ExhaustedBudgets
     ) -> DryRun:
         if node.name not in self._dry_runs:

@@ -1,5 +1,9 @@
 """The unstable sort of Go 1.10, which decides how kube-scheduler 1.11 orders equal elements.
 
+Preemption in 1.11 sorts a node's pods by priority alone. Among pods of equal priority, the order
+that the sort happens to leave decides which are evicted. To name the same victims, this port makes
+the same swaps as Go, so Python's stable `sorted` cannot replace it.
+
 Upstream: Go 1.10, src/sort/sort.go, Sort.
 Differences: Go's fallback to heapsort is left out. Only input that is crafted to cause bad pivots
 would trigger it.
@@ -10,14 +14,14 @@ from typing import Final, Generic, TypeVar
 
 T = TypeVar("T")
 
-_SHORT: Final = 12
+_MAX_INSERTION_SORT_LENGTH: Final = 12
 """Maximum length of a range that is sorted by insertion sort."""
-_GAP: Final = 6
+_SHELL_SORT_GAP: Final = 6
 """The gap of the single Shell sort pass that precedes insertion sort."""
-_LONG: Final = 40
+_MEDIAN_OF_NINE_THRESHOLD: Final = 40
 """The range length above which the pivot is the median of nine elements."""
 
-_FEW: Final = 5
+_DUPLICATES_THRESHOLD: Final = 5
 """A threshold for detecting many duplicates during quicksort.
 
 If fewer than this many elements of a range are greater than the pivot, many elements are assumed to
@@ -38,80 +42,90 @@ class _Sorting(Generic[T]):
     def __init__(self, pairs: list[tuple[int, T]]) -> None:
         self.pairs = pairs
 
-    def less(self, one: int, other: int) -> bool:
-        return self.pairs[one][0] < self.pairs[other][0]
+    def less(self, i: int, j: int) -> bool:
+        """Return whether the element at index `i` has a lower rank than the one at index `j`."""
+        rank_i, _ = self.pairs[i]
+        rank_j, _ = self.pairs[j]
+        return rank_i < rank_j
 
-    def swap(self, one: int, other: int) -> None:
-        self.pairs[one], self.pairs[other] = self.pairs[other], self.pairs[one]
+    def swap(self, i: int, j: int) -> None:
+        self.pairs[i], self.pairs[j] = self.pairs[j], self.pairs[i]
 
     def sort(self, start: int, end: int) -> None:
-        while end - start > _SHORT:
-            below, above = self.partition(start, end)
-            if below - start < end - above:
-                self.sort(start, below)
-                start = above
+        """Sort a range in place. Upstream: quickSort."""
+        while end - start > _MAX_INSERTION_SORT_LENGTH:
+            lower_end, upper_start = self.partition(start, end)
+            # Recursing only into the smaller part keeps the stack shallow.
+            if lower_end - start < end - upper_start:
+                self.sort(start, lower_end)
+                start = upper_start
             else:
-                self.sort(above, end)
-                end = below
-        for place in range(start + _GAP, end):
-            if self.less(place, place - _GAP):
-                self.swap(place, place - _GAP)
-        for place in range(start + 1, end):
-            while place > start and self.less(place, place - 1):
-                self.swap(place, place - 1)
-                place -= 1
+                self.sort(upper_start, end)
+                end = lower_end
+        # The range that remains is short. It gets one pass of Shell sort, and then insertion sort.
+        for index in range(start + _SHELL_SORT_GAP, end):
+            if self.less(index, index - _SHELL_SORT_GAP):
+                self.swap(index, index - _SHELL_SORT_GAP)
+        for index in range(start + 1, end):
+            while index > start and self.less(index, index - 1):
+                self.swap(index, index - 1)
+                index -= 1
 
     def partition(self, start: int, end: int) -> tuple[int, int]:
-        """Partition a range around a pivot.
+        """Partition a range around a pivot. Upstream: doPivot.
 
-        Returns the index where the lower part ends and the index where the upper part begins.
+        Returns the index where the lower part ends and the index where the upper part begins. The
+        elements between the two equal the pivot.
         """
         middle = (start + end) // 2
         self.choose_pivot(start, middle, end)
+        pivot = start
         low = start + 1
         high = end - 1
-        while low < high and self.less(low, start):
+        while low < high and self.less(low, pivot):
             low += 1
-        split, high = self.exchange(low, high, start)
-        above = end - high
-        equal = 0
-        if _FEW <= above < (end - start) // 4:
-            if not self.less(start, end - 1):
+        split, high = self.move_greater_to_end(low, high, pivot)
+
+        # A small upper part suggests many duplicates of the pivot, so Go tests three elements.
+        upper_size = end - high
+        duplicates = 0
+        if _DUPLICATES_THRESHOLD <= upper_size < (end - start) // 4:
+            if not self.less(pivot, end - 1):
                 self.swap(high, end - 1)
-                high = high + 1
-                equal = equal + 1
-            if not self.less(split - 1, start):
-                split = split - 1
-                equal = equal + 1
-            if not self.less(middle, start):
+                high += 1
+                duplicates += 1
+            if not self.less(split - 1, pivot):
+                split -= 1
+                duplicates += 1
+            if not self.less(middle, pivot):
                 self.swap(middle, split - 1)
-                split = split - 1
-                equal = equal + 1
-        if above < _FEW or equal > 1:
-            split = self.gather_equals(low, split, start)
-        self.swap(start, split - 1)
+                split -= 1
+                duplicates += 1
+        if upper_size < _DUPLICATES_THRESHOLD or duplicates > 1:
+            split = self.gather_equals(low, split, pivot)
+        self.swap(pivot, split - 1)
         return split - 1, high
 
     def choose_pivot(self, start: int, middle: int, end: int) -> None:
         """Choose the pivot of a range and move it to index `start`."""
         last = end - 1
-        if end - start > _LONG:
+        if end - start > _MEDIAN_OF_NINE_THRESHOLD:
             step = (end - start) // 8
             self.median(start, start + step, start + 2 * step)
             self.median(middle, middle - step, middle + step)
             self.median(last, last - step, last - 2 * step)
         self.median(start, middle, last)
 
-    def median(self, target: int, one: int, other: int) -> None:
+    def median(self, target: int, i: int, j: int) -> None:
         """Move the median of the elements at three indexes to index `target`."""
-        if self.less(target, one):
-            self.swap(target, one)
-        if self.less(other, target):
-            self.swap(other, target)
-            if self.less(target, one):
-                self.swap(target, one)
+        if self.less(target, i):
+            self.swap(target, i)
+        if self.less(j, target):
+            self.swap(j, target)
+            if self.less(target, i):
+                self.swap(target, i)
 
-    def exchange(self, low: int, high: int, pivot: int) -> tuple[int, int]:
+    def move_greater_to_end(self, low: int, high: int, pivot: int) -> tuple[int, int]:
         """Move elements greater than the pivot to the end of the range.
 
         Returns the index where the other elements end and the index where the greater ones begin.

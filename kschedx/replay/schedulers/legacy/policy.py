@@ -1,4 +1,8 @@
-"""The predicates and priorities of 1.11, and the Policy that selects them and their weights.
+"""The predicates and priorities of kube-scheduler 1.11, and the Policy file that selects them.
+
+In 1.11, "predicates" filter the nodes and "priorities" score them. `parse_policy` turns the file of
+`--scheduler-config` into the ones to run, and refuses what the real scheduler would refuse. Without
+such a file, the defaults apply, which upstream calls the DefaultProvider.
 
 Upstream: pkg/scheduler/factory/{factory,plugins}.go, api/validation/validation.go,
 algorithm/predicates/predicates.go, algorithmprovider/defaults/defaults.go (v1.11.10),
@@ -105,6 +109,7 @@ _ONLY_IN_POLICIES: Final = (
     NodeLabelPresence,
     ServiceAffinity,
 )
+"""The predicates that are off by default. The first four also run as parts of GeneralPredicates."""
 
 _DEFAULT_PREDICATES: Final = tuple(p for p in PREDICATES if not isinstance(p, _ONLY_IN_POLICIES))
 """The predicates that the DefaultProvider enables."""
@@ -126,13 +131,13 @@ def _with_default_weight(*priorities: PriorityFunction) -> Priorities:
     return tuple(WeightedPriority(priority.name, priority) for priority in priorities)
 
 
-_AVOID: Final = NodePreferAvoidPods()
+_PREFER_AVOID_PODS: Final = NodePreferAvoidPods()
 
 DEFAULT_PRIORITIES: Final[Priorities] = (
     *_with_default_weight(
         SelectorSpread(), InterPodAffinity(), LeastRequested(), BalancedResourceAllocation()
     ),
-    WeightedPriority(_AVOID.name, _AVOID, 10000),
+    WeightedPriority(_PREFER_AVOID_PODS.name, _PREFER_AVOID_PODS, 10000),
     *_with_default_weight(NodeAffinity(), TaintToleration()),
 )
 """The priorities that the DefaultProvider enables."""
@@ -148,12 +153,14 @@ KIND: Final = "Policy"
 MANDATORY: Final = frozenset({"CheckNodeCondition"})
 """Predicates that run even if a policy leaves them out."""
 
-_WITH_ARGUMENT: Final = frozenset({NodeLabelPresence.name, ServiceAffinity.name})
+_NEED_AN_ARGUMENT: Final = frozenset({NodeLabelPresence.name, ServiceAffinity.name})
 """Predicates that a Policy can enable only through an entry with an `argument` field."""
-_NEVER_RUN: Final = "PodFitsPorts"
+_IGNORED_PREDICATE: Final = "PodFitsPorts"
 """An old predicate name that the scheduler accepts in a policy but never runs."""
-_NAME: Final = lazy_compile("[a-zA-Z0-9][-a-zA-Z0-9]*[a-zA-Z0-9]", re.ASCII)
+_VALID_NAME: Final = lazy_compile("[a-zA-Z0-9][-a-zA-Z0-9]*[a-zA-Z0-9]", re.ASCII)
+"""The syntax of the name of a predicate or priority."""
 _MAX_HARD_WEIGHT: Final = 100
+"""The maximum of a Policy's hardPodAffinitySymmetricWeight."""
 
 
 class ResolvedPolicy(Record):
@@ -166,6 +173,7 @@ class ResolvedPolicy(Record):
     priorities: Priorities = DEFAULT_PRIORITIES
     extenders: tuple[Extender, ...] = ()
     always_check_all_predicates: bool = False
+    """Whether the scheduler reports every predicate that rejects a node, not only the first."""
 
 
 def parse_policy(value: object, source: str = "scheduler policy") -> ResolvedPolicy:
@@ -174,54 +182,61 @@ def parse_policy(value: object, source: str = "scheduler policy") -> ResolvedPol
     Raises KschedxError for any policy with which the real scheduler would not start.
     """
     if not isinstance(value, Mapping) or value.get("kind") != KIND:
-        found = value.get("kind") if isinstance(value, Mapping) else None
-        what = (
-            f"this is a {found}" if isinstance(found, str) and found else "this is something else"
-        )
+        kind = value.get("kind") if isinstance(value, Mapping) else None
+        actual_kind = f"a {kind}" if isinstance(kind, str) and kind else "something else"
         raise unusable_policy(
             source,
-            f"kube-scheduler 1.11 reads a {KIND}, and {what}",
+            f"kube-scheduler 1.11 reads a {KIND}, and this is {actual_kind}",
             hint=f"give a file with kind: {KIND} and apiVersion: {API_VERSION}, or leave out "
             "--scheduler legacy",
         )
     if value.get("apiVersion") != API_VERSION:
         raise unusable_policy(source, f"apiVersion is not {API_VERSION}")
-    written = read_policy(value, source)
+    policy = read_policy(value, source)
     try:
-        predicates = _predicates(written.predicates)
-        priorities = _priorities(written.priorities, written.hard_pod_affinity_symmetric_weight)
-        extenders = tuple(_extenders(written.extenders))
-    except ConfigurationError as refused:
-        raise unusable_policy(source, str(refused), refused.hint) from None
-    if ignored := [name for extender in extenders for name in extender.ignored_resources]:
+        predicates = _resolve_predicates(policy.predicates)
+        priorities = _resolve_priorities(
+            policy.priorities, policy.hard_pod_affinity_symmetric_weight
+        )
+        extenders = tuple(_resolve_extenders(policy.extenders))
+    except ConfigurationError as error:
+        raise unusable_policy(source, str(error), error.hint) from None
+    ignored = [name for extender in extenders for name in extender.ignored_resources]
+    if ignored:
+        # Both predicates that check requests must skip the resources with ignoredByScheduler.
         resources = PodFitsResources(ignored)
-        by_type = {PodFitsResources: resources, GeneralPredicates: GeneralPredicates(resources)}
-        predicates = tuple(by_type.get(type(predicate), predicate) for predicate in predicates)
-    return ResolvedPolicy(predicates, priorities, extenders, written.always_check_all_predicates)
+        replacements = {
+            PodFitsResources: resources,
+            GeneralPredicates: GeneralPredicates(resources),
+        }
+        predicates = tuple(replacements.get(type(predicate), predicate) for predicate in predicates)
+    return ResolvedPolicy(predicates, priorities, extenders, policy.always_check_all_predicates)
 
 
-def _predicates(written: Sequence[PredicatePolicy] | None) -> tuple[FilterPlugin, ...]:
+def _resolve_predicates(entries: Sequence[PredicatePolicy] | None) -> tuple[FilterPlugin, ...]:
     """Return the predicates that a Policy lists plus the mandatory ones, in upstream's order.
 
-    If a name is repeated, the last entry wins. An entry with an `argument` is accepted under any
-    name. It runs only if it has a built-in name, such as "CheckNodeLabelPresence".
+    `entries` is None if the Policy has no such list, which selects the defaults. If a name is
+    repeated, the last entry wins. An entry with an `argument` is accepted under any name. It runs
+    only if it has a built-in name, such as "CheckNodeLabelPresence".
     """
-    if written is None:
+    if entries is None:
         return _DEFAULT_PREDICATES
-    registered = {p.name: p for p in PREDICATES if p.name not in _WITH_ARGUMENT}
+    registered = {p.name: p for p in PREDICATES if p.name not in _NEED_AN_ARGUMENT}
     chosen = {name: registered[name] for name in MANDATORY}
-    for index, entry in enumerate(written):
+    for index, entry in enumerate(entries):
         if entry.argument is not None:
             _check_name(entry.name, f"predicates[{index}]")
-            chosen[entry.name] = _with_argument(entry)
+            chosen[entry.name] = _predicate_from_argument(entry)
         elif entry.name in registered:
             chosen[entry.name] = registered[entry.name]
-        elif entry.name != _NEVER_RUN:
-            raise _unknown("predicate", entry.name, registered)
+        elif entry.name != _IGNORED_PREDICATE:
+            raise _unknown_name_error("predicate", entry.name, registered)
     return tuple(chosen[p.name] for p in PREDICATES if p.name in chosen)
 
 
-def _with_argument(entry: PredicatePolicy) -> FilterPlugin:
+def _predicate_from_argument(entry: PredicatePolicy) -> FilterPlugin:
+    """Create the predicate that the entry's `argument` describes."""
     argument = entry.argument
     affinity = argument.service_affinity if argument is not None else None
     presence = argument.labels_presence if argument is not None else None
@@ -234,27 +249,20 @@ def _with_argument(entry: PredicatePolicy) -> FilterPlugin:
     )
 
 
-def _priorities(written: Sequence[PriorityPolicy] | None, hard_weight: int) -> Priorities:
-    """Return the priorities that a policy lists. If a name is repeated, the last entry wins."""
+def _resolve_priorities(entries: Sequence[PriorityPolicy] | None, hard_weight: int) -> Priorities:
+    """Return the priorities that a Policy lists, or the defaults if `entries` is None.
+
+    `hard_weight` is the Policy's hardPodAffinitySymmetricWeight, or 0 if that is not set.
+    """
     if not 0 <= hard_weight <= _MAX_HARD_WEIGHT:
         raise ConfigurationError(
             f"hardPodAffinitySymmetricWeight {hard_weight} is not within 1 to {_MAX_HARD_WEIGHT}"
         )
-    if written is None:
+    if entries is None:
         chosen = {entry.name: entry for entry in DEFAULT_PRIORITIES}
     else:
-        registered = {
-            entry.name: entry.priority for entry in (*DEFAULT_PRIORITIES, *OPTIONAL_PRIORITIES)
-        }
-        chosen = {}
-        for index, stated in enumerate(written):
-            if stated.weight <= 0:
-                raise ConfigurationError(f"priority {stated.name}: the weight must be above 0")
-            _check_name(stated.name, f"priorities[{index}]")
-            if stated.argument is None and stated.name not in registered:
-                raise _unknown("priority", stated.name, registered)
-            priority = _rule_with_argument(stated) if stated.argument else registered[stated.name]
-            chosen[stated.name] = WeightedPriority(stated.name, priority, stated.weight)
+        chosen = _listed_priorities(entries)
+    # A node's total score must fit into an int64.
     if sum(entry.weight for entry in chosen.values()) > MAX_INT64 // MAX_PRIORITY:
         raise ConfigurationError("priorities: the weights are too large")
     affinity = chosen.get(InterPodAffinity.name)
@@ -263,25 +271,44 @@ def _priorities(written: Sequence[PriorityPolicy] | None, hard_weight: int) -> P
     return tuple(chosen.values())
 
 
-def _rule_with_argument(entry: PriorityPolicy) -> PriorityFunction:
+def _listed_priorities(entries: Sequence[PriorityPolicy]) -> dict[str, WeightedPriority]:
+    """Check a Policy's priorities and return them by name. Of repeated names, the last wins."""
+    registered = {
+        built_in.name: built_in.priority for built_in in (*DEFAULT_PRIORITIES, *OPTIONAL_PRIORITIES)
+    }
+    chosen: dict[str, WeightedPriority] = {}
+    for index, entry in enumerate(entries):
+        if entry.weight <= 0:
+            raise ConfigurationError(f"priority {entry.name}: the weight must be above 0")
+        _check_name(entry.name, f"priorities[{index}]")
+        if entry.argument is None and entry.name not in registered:
+            raise _unknown_name_error("priority", entry.name, registered)
+        priority = _priority_from_argument(entry) if entry.argument else registered[entry.name]
+        chosen[entry.name] = WeightedPriority(entry.name, priority, entry.weight)
+    return chosen
+
+
+def _priority_from_argument(entry: PriorityPolicy) -> PriorityFunction:
+    """Create the priority that the entry's `argument` describes."""
     argument = entry.argument
-    rules: list[PriorityFunction] = []
+    priorities: list[PriorityFunction] = []
     if argument is not None:
         if argument.service_anti_affinity is not None:
-            rules.append(ServiceAntiAffinity(argument.service_anti_affinity.label))
+            priorities.append(ServiceAntiAffinity(argument.service_anti_affinity.label))
         if (preference := argument.label_preference) is not None:
-            rules.append(NodeLabel(preference.label, preference.presence))
+            priorities.append(NodeLabel(preference.label, preference.presence))
         if (ratio := argument.requested_to_capacity_ratio_arguments) is not None:
-            rules.append(RequestedToCapacityRatio(_shape(entry.name, ratio)))
-    if len(rules) != 1:
+            priorities.append(RequestedToCapacityRatio(_resolve_shape(entry.name, ratio)))
+    if len(priorities) != 1:
         raise ConfigurationError(
             f"priority {entry.name}: argument needs one of serviceAntiAffinity, labelPreference "
             "and requestedToCapacityRatioArguments"
         )
-    return rules[0]
+    return priorities[0]
 
 
-def _shape(name: str, ratio: RequestedToCapacityRatioArguments) -> UtilizationShape:
+def _resolve_shape(name: str, ratio: RequestedToCapacityRatioArguments) -> UtilizationShape:
+    """Return the function from utilization to score that the priority `name` configures."""
     points = tuple((point.utilization, point.score) for point in ratio.shape)
     shape = UtilizationShape(points)
     if not shape.valid(MAX_PRIORITY):
@@ -292,16 +319,17 @@ def _shape(name: str, ratio: RequestedToCapacityRatioArguments) -> UtilizationSh
     return shape
 
 
-def _extenders(written: Sequence[ExtenderConfig]) -> Iterator[Extender]:
-    managed = [resource.name for entry in written for resource in entry.managed_resources]
+def _resolve_extenders(entries: Sequence[ExtenderConfig]) -> Iterator[Extender]:
+    """Check a Policy's extenders and yield them. Raises ConfigurationError for an invalid one."""
+    managed = [resource.name for entry in entries for resource in entry.managed_resources]
     for name in managed:
         if not is_extended(name):
             raise ConfigurationError(f"extenders: {name!r} is not an extended resource")
         if managed.count(name) > 1:
             raise ConfigurationError(f"extenders: resource {name} is managed twice")
-    if sum(bool(entry.bind_verb) for entry in written) > 1:
+    if sum(bool(entry.bind_verb) for entry in entries) > 1:
         raise ConfigurationError("extenders: only one extender can bind pods")
-    for entry in written:
+    for entry in entries:
         if entry.prioritize_verb and entry.weight <= 0:
             raise ConfigurationError(f"extender {entry.url_prefix}: the weight must be above 0")
         yield Extender(
@@ -315,13 +343,14 @@ def _extenders(written: Sequence[ExtenderConfig]) -> Iterator[Extender]:
         )
 
 
-def _check_name(name: str, place: str) -> None:
-    if not _NAME.fullmatch(name):
+def _check_name(name: str, field_path: str) -> None:
+    if not _VALID_NAME.fullmatch(name):
         problem = "a name is missing" if not name else f"{name!r} is not a valid name"
-        raise ConfigurationError(f"{place}: {problem}")
+        raise ConfigurationError(f"{field_path}: {problem}")
 
 
-def _unknown(what: str, name: str, known: Iterable[str]) -> ConfigurationError:
-    near = closest_names(name, list(known))
-    hint = f"near names: {', '.join(near)}" if near else ""
-    return ConfigurationError(f"kube-scheduler 1.11 has no {what} {name!r}", hint)
+def _unknown_name_error(kind: str, name: str, known: Iterable[str]) -> ConfigurationError:
+    """Return the error for a name that 1.11 does not know. `kind` is "predicate" or "priority"."""
+    similar = closest_names(name, list(known))
+    hint = f"near names: {', '.join(similar)}" if similar else ""
+    return ConfigurationError(f"kube-scheduler 1.11 has no {kind} {name!r}", hint)

@@ -1,4 +1,8 @@
-"""Preemption in 1.11: the pods to evict on each node, and the choice of the best node.
+"""Preemption in kube-scheduler 1.11: which pods to evict on each node, and which node to take.
+
+It answers "would this Pending pod evict others, and which ones?". A "dry run" takes all pods of
+lower priority off one node. If the Pending pod then fits, it puts back as many of them as possible,
+and the rest are the victims. The nodes are then ranked by their victims.
 
 Upstream: pkg/scheduler/core/generic_scheduler.go (v1.11.10), Preempt, selectVictimsOnNode,
 pickOneNodeForPreemption.
@@ -31,10 +35,12 @@ from kschedx.replay.schedulers.legacy.go_sort import go_sorted
 from kschedx.replay.schedulers.legacy.rules import PredicateRules
 
 TERMINATING: Final = "a pod of lower priority is still terminating on the node that is held for it"
+"""The reason why a pod does not preempt again while its earlier victims are shutting down."""
 CRITERIA: Final[tuple[Criterion, ...]] = (
     ("no pod has to go", lambda candidate: not candidate.victims),
     *COMMON_CRITERIA,
 )
+"""The criteria that rank the candidate nodes, in order of precedence."""
 _UNRESOLVABLE_CONDITIONS: Final = ("Ready", "NetworkUnavailable")
 """Node conditions that evicting pods cannot fix.
 
@@ -66,7 +72,9 @@ class ExhaustedBudgets:
         self._by_namespace = by_namespace(budgets)
 
     def violations(self, pod: PodView) -> tuple[str, ...]:
+        """Return the keys of the exhausted budgets that evicting the pod would violate."""
         budgets = self._by_namespace[pod.namespace]
+        # In 1.11, a pod without labels matches no budget, and an empty selector matches no pod.
         if budgets is None or not pod.labels:
             return ()
         return tuple(
@@ -79,46 +87,51 @@ class ExhaustedBudgets:
 
 
 DryRun = PreemptionCandidate | NodeTrace | None
+"""The result of a dry run on one node. See `dry_run` for the meaning of the three cases."""
 
 
 def is_worth_trying(predicates: PredicateRules, trace: NodeTrace) -> bool:
-    """Return whether 1.11 makes a dry run on a node that has rejected the pod."""
+    """Return whether 1.11 tries preemption on a node, given why it rejected the pod (`trace`)."""
     return all(map(might_help, predicates.causes(trace)))
 
 
 def preempt(
     predicates: PredicateRules,
     cluster: ClusterView,
-    potential: tuple[str, ...],
-    run_on: Callable[[PredicateRules, NodeView, ExhaustedBudgets], DryRun],
+    nodes_to_try: tuple[str, ...],
+    run_dry: Callable[[PredicateRules, NodeView, ExhaustedBudgets], DryRun],
 ) -> Preemption:
-    """Make a dry run with `run_on` on each of the `potential` nodes, and pick the best."""
-    not_helpful = tuple(filterfalse(set(potential).__contains__, cluster.nodes))
+    """Try preemption on each of the nodes named in `nodes_to_try`, and pick the best.
+
+    `predicates` are prepared for the Pending pod. `run_dry` is `dry_run`, or a cached version of
+    it.
+    """
+    not_helpful = tuple(filterfalse(set(nodes_to_try).__contains__, cluster.nodes))
     if _awaits_victims(predicates.pod, cluster):
         return Preemption(
             eligible=False,
             ineligible_reason=TERMINATING,
             ineligible_cause=TERMINATING,
-            tried_nodes=potential,
+            tried_nodes=nodes_to_try,
             not_helpful=not_helpful,
         )
     budgets = ExhaustedBudgets(cluster.snapshot.all(PodDisruptionBudget))
     candidates: dict[str, PreemptionCandidate] = {}
     still_rejected: dict[str, NodeTrace] = {}
     no_victims: list[str] = []
-    for name in potential:
-        found = run_on(predicates, cluster.nodes[name], budgets)
-        if found is None:
+    for name in nodes_to_try:
+        result = run_dry(predicates, cluster.nodes[name], budgets)
+        if result is None:
             no_victims.append(name)
-        elif isinstance(found, PreemptionCandidate):
-            candidates[name] = found
+        elif isinstance(result, PreemptionCandidate):
+            candidates[name] = result
         else:
-            still_rejected[name] = found
+            still_rejected[name] = result
     best_nodes, decided_by = best_candidates(candidates, CRITERIA)
     not_checked = {rule for candidate in candidates.values() for rule in candidate.not_checked}
     return Preemption(
         eligible=True,
-        tried_nodes=potential,
+        tried_nodes=nodes_to_try,
         candidates=candidates,
         still_rejected=still_rejected,
         no_victims=tuple(no_victims),
@@ -126,7 +139,8 @@ def preempt(
         best=best_nodes,
         decided_by=decided_by,
         undecided_by=tuple(sorted(not_checked)),
-        stays_nominated=bool(potential),
+        # Upstream clears the pod's nominatedNodeName only if there was no node to try.
+        stays_nominated=bool(nodes_to_try),
     )
 
 
@@ -135,41 +149,48 @@ def _awaits_victims(pod: PodView, cluster: ClusterView) -> bool:
 
     Upstream: podEligibleToPreemptOthers.
     """
-    held = cluster.nodes.get(pod.pod.status.nominated_node_name)
-    return held is not None and any(
-        other.terminating and other.priority < pod.priority for other in held.pods
+    nominated_node = cluster.nodes.get(pod.pod.status.nominated_node_name)
+    return nominated_node is not None and any(
+        other.terminating and other.priority < pod.priority for other in nominated_node.pods
     )
 
 
 def dry_run(predicates: PredicateRules, node: NodeView, budgets: ExhaustedBudgets) -> DryRun:
     """Find the pods to evict from one node so that the pending pod fits there.
 
-    Returns a Candidate if eviction helps, and the node's predicate results if it does not. Returns
-    None if the node has no pods of lower priority.
+    Returns a PreemptionCandidate if eviction helps, and a NodeTrace with the remaining rejections
+    if it does not. Returns None if the node has no pods of lower priority.
     """
     priority = predicates.pod.priority
-    lower = [other for other in node.pods if other.priority < priority]
-    if not lower:
+    evictable = [other for other in node.pods if other.priority < priority]
+    if not evictable:
         return None
-    view = node.without(lower)
-    states = predicates.after(predicates.states, node, removed=lower)
-    if predicates.outcome(states, view) > FilterResult.NOT_CHECKED:
-        return predicates.trace_with(states, view, every=True)
-    ordered = go_sorted(lower, lambda pod: -pod.priority)
-    violated = {pod.key: budgets.violations(pod) for pod in ordered}
+    # `states` is what the predicates have precomputed about the cluster's pods. It has to follow
+    # every change to `trial_node`.
+    trial_node = node.without(evictable)
+    states = predicates.after(predicates.states, node, removed=evictable)
+    if predicates.outcome(states, trial_node) > FilterResult.NOT_CHECKED:
+        return predicates.trace_with(states, trial_node, every=True)
+
+    # Go's sort is unstable, and its order of equal priorities decides who is evicted.
+    by_priority = go_sorted(evictable, lambda pod: -pod.priority)
+    budgets_by_pod = {pod.key: budgets.violations(pod) for pod in by_priority}
     victims: list[PodView] = []
     spared: list[PodView] = []
-    # Those whose eviction breaks a budget are put back first, and come first among the victims.
-    for other in sorted(ordered, key=lambda pod: not violated[pod.key]):
-        fuller = view.with_pod(other)
-        fuller_states = predicates.after(states, node, added=(other,))
-        if predicates.outcome(fuller_states, fuller) > FilterResult.NOT_CHECKED:
+    # Pods whose eviction violates a budget are put back first, and come first among the victims.
+    for other in sorted(by_priority, key=lambda pod: not budgets_by_pod[pod.key]):
+        node_with_pod = trial_node.with_pod(other)
+        states_with_pod = predicates.after(states, node, added=(other,))
+        if predicates.outcome(states_with_pod, node_with_pod) > FilterResult.NOT_CHECKED:
             victims.append(other)
         else:
-            view = fuller
-            states = fuller_states
+            trial_node = node_with_pod
+            states = states_with_pod
             spared.append(other)
-    broken = {pod.key: violated[pod.key] for pod in victims if violated[pod.key]}
-    not_checked = unchecked_rules(predicates.trace_with(states, view, every=True))
-    found = PreemptionCandidate(node.name, tuple(victims), len(broken), tuple(spared), broken)
-    return with_rank(replace(found, not_checked=not_checked), CRITERIA)
+
+    violated = {pod.key: budgets_by_pod[pod.key] for pod in victims if budgets_by_pod[pod.key]}
+    not_checked = unchecked_rules(predicates.trace_with(states, trial_node, every=True))
+    candidate = PreemptionCandidate(
+        node.name, tuple(victims), len(violated), tuple(spared), violated
+    )
+    return with_rank(replace(candidate, not_checked=not_checked), CRITERIA)

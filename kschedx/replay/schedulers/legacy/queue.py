@@ -1,4 +1,7 @@
-"""The queue of 1.11, which has no back-off and retries all waiting pods after a deletion.
+"""The scheduling queue of kube-scheduler 1.11, for simulations of rollouts and drains.
+
+The queue decides when a Pending pod is tried again, and so which pod gets the room that a deleted
+pod leaves. In 1.11 it has no back-off, and every deletion makes it retry all waiting pods.
 
 Upstream: pkg/scheduler/core/scheduling_queue.go, pkg/scheduler/factory/factory.go (v1.11.10).
 Differences: an attempt takes no time, so that no event arrives during one.
@@ -43,14 +46,14 @@ class LegacyQueue(PriorityQueue):
         """
         if isinstance(event, NodeEvent) or event.change is PodChangeKind.DELETED:
             return entries
-        return (
-            entry
-            for entry in entries
-            if any(selects(t, entry.pod.namespace, event.pod) for t in entry.pod.affinity.required)
-        )
+        return (entry for entry in entries if _has_required_affinity_for(entry.pod, event.pod))
 
     def requeue(self, key: str, now: Seconds) -> None:
         """Do nothing, because kube-scheduler 1.11 does not retry a pod after a status change.
 
         Upstream: isPodUpdated.
         """
+
+
+def _has_required_affinity_for(pod: PodView, other: PodView) -> bool:
+    return any(selects(term, pod.namespace, other) for term in pod.affinity.required)

@@ -1,4 +1,9 @@
-"""Predicates that are prepared once for a pod and can then be run on any node.
+"""The predicates of kube-scheduler 1.11, prepared once for a pod and then run on any node.
+
+Predicates are the filters of 1.11. Running them on a node gives a "trace", which has one "verdict"
+for each predicate that does not accept the node. A verdict lists its "causes", such as insufficient
+cpu. Some problems with a pod's claims are errors instead, which end the scheduling cycle for all
+nodes.
 
 Upstream: pkg/scheduler/core/generic_scheduler.go (v1.11.10), podFitsOnNode, addNominatedPods.
 Differences: none, but `assume_resolved` has no counterpart. After an error about a claim, the
@@ -23,6 +28,7 @@ from kschedx.replay.schedulers.shared.plugin_rules import PluginRules
 class PredicateRules(PluginRules):
     """The predicates of a policy, prepared for one pod and one cluster state."""
 
+    # 1.11 has no PreFilter step that could limit the search to certain nodes.
     narrowed_to = None
     narrowed_by = ()
 
@@ -35,18 +41,26 @@ class PredicateRules(PluginRules):
         """
         self.pod = pod
         self.policy = policy
-        problem = unusable_claim(pod, cluster.snapshot)
-        verdict = PluginResult("", (problem,)) if problem is not None else None
-        known = verdict is not None and verdict.outcome > FilterResult.NOT_CHECKED
-        self.rejection = verdict if known else None
-        self.not_checked = (
-            *(PluginResult(e.name, (NotModelled(e.name),)) for e in policy.extenders if e.filters),
-            *((verdict,) if verdict is not None and not known else ()),
+        self.rejection = None
+        # kschedx calls no extender, so it cannot tell which nodes an extender would reject.
+        self.not_checked = tuple(
+            PluginResult(extender.name, (NotModelled(extender.name),))
+            for extender in policy.extenders
+            if extender.filters
         )
+        claim_problem = unusable_claim(pod, cluster.snapshot)
+        if claim_problem is not None:
+            # This check comes before the predicates, so its verdict has no predicate's name.
+            verdict = PluginResult("", (claim_problem,))
+            if verdict.outcome > FilterResult.NOT_CHECKED:
+                self.rejection = verdict
+            else:  # the snapshot does not include the claims
+                self.not_checked += (verdict,)
+
         predicates = policy.predicates
         prepared = ((predicate, predicate.prepare(pod, cluster)) for predicate in predicates)
         self._use(
-            ((predicate, ready.state) for predicate, ready in prepared if not ready.skip),
+            ((predicate, result.state) for predicate, result in prepared if not result.skip),
             adjusting=[predicate.name for predicate in predicates],
         )
         self.configured = tuple(predicate.name for predicate in predicates)
@@ -54,13 +68,15 @@ class PredicateRules(PluginRules):
         self.nominated = self._nominated_pods(cluster)
 
     def _nominated_pods(self, cluster: ClusterView) -> PodsByNode:
+        """Return the nominated pods whose room this pod must leave free, by node name."""
+        # 1.11 does not know scheduling gates, so gated pods count too.
         return cluster.nominated.competitors_of(self.pod, self._served, gated=True)
 
     @property
     def failure(self) -> PluginResult | None:
         """The claim error that would abort the scheduling cycle, or None if there is none."""
         for predicate, state in zip(self.plugins, self.states, strict=True):
-            if isinstance(state, Claims):
+            if isinstance(state, Claims):  # the predicate is CheckVolumeBinding
                 verdict = PluginResult(predicate.name, tuple(state.everywhere))
                 return self.rejection or (verdict if error_in(verdict) else None)
         return self.rejection
@@ -76,6 +92,7 @@ class PredicateRules(PluginRules):
         return () if trace.first is None else (trace.first,)
 
     def causes(self, trace: NodeTrace) -> Iterable[Cause]:
+        """Return the reasons against a node that the real scheduler would report."""
         return [cause for verdict in self.reported_verdicts(trace) for cause in verdict.causes]
 
 
@@ -93,11 +110,12 @@ def assume_resolved(
         failure = predicates.failure
         if failure is None:
             return HypotheticalRules(tuple(resolved), predicates)
-        claims, without = without_claims(pod, failure, cluster)
-        if without is not None:
-            pod = without
+        claims, pod_without_claims = without_claims(pod, failure, cluster)
+        if pod_without_claims is not None:
+            pod = pod_without_claims
             resolved.append(IgnoredRejection(failure, claims=claims))
         else:
-            kept = tuple(rule for rule in policy.predicates if rule.name != failure.plugin)
-            policy = replace(policy, predicates=kept)
+            # Removing claims from the pod does not end this error, so skip the whole predicate.
+            remaining = tuple(rule for rule in policy.predicates if rule.name != failure.plugin)
+            policy = replace(policy, predicates=remaining)
             resolved.append(IgnoredRejection(failure, rules=(failure.plugin,)))

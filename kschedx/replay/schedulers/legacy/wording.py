@@ -1,4 +1,9 @@
-"""The exact messages of kube-scheduler 1.11. Its FitError has the form of later releases.
+"""The exact messages of kube-scheduler 1.11, as they appear in FailedScheduling events.
+
+kschedx records each reason against a node as a typed "cause", and a "verdict" holds the causes that
+one predicate found. This module turns them into upstream's texts, such as "node(s) were not ready".
+The summary "0/3 nodes are available: ..." (upstream's FitError) has the same form as in later
+releases, and is built in `kube/wording.py`.
 
 Upstream: pkg/scheduler/algorithm/predicates/error.go, pkg/scheduler/core/generic_scheduler.go
 (v1.11.10); apimachinery pkg/util/errors/errors.go, CreateAggregateFromMessageCountMap.
@@ -14,18 +19,19 @@ from kschedx.replay.engine.causes.cause import Cause, NotModelled, SnapshotLacks
 from kschedx.replay.engine.causes.legacy import LabelNotAsInPolicy, ServiceElsewhere, UnhealthyNode
 from kschedx.replay.engine.traces import PluginResult
 
-_AFFINITY: Final = "node(s) didn't match pod affinity/anti-affinity"
+_GENERIC_AFFINITY_TEXT: Final = "node(s) didn't match pod affinity/anti-affinity"
 """The generic message for any pod affinity or anti-affinity failure in 1.11.
 
 The scheduler reports it together with a more specific message.
 """
-_NEIGHBOURS: Final[Mapping[type[Cause], str]] = {
+_AFFINITY_TEXTS: Final[Mapping[type[Cause], str]] = {
     neighbours.RepelledByPod: "node(s) didn't satisfy existing pods anti-affinity rules",
     neighbours.AffinityLabelMissing: "node(s) didn't match pod affinity rules",
     neighbours.NoPodToBeNear: "node(s) didn't match pod affinity rules",
     neighbours.PodToBeApartFrom: "node(s) didn't match pod anti-affinity rules",
 }
-_CONDITIONS: Final = {
+"""The specific message for each kind of pod affinity or anti-affinity failure."""
+_CONDITION_TEXTS: Final = {
     "Ready": "node(s) were not ready",
     "OutOfDisk": "node(s) were out of disk space",
     "NetworkUnavailable": "node(s) had unavailable network",
@@ -33,19 +39,21 @@ _CONDITIONS: Final = {
     "DiskPressure": "node(s) had disk pressure",
     "PIDPressure": "node(s) had pid pressure",
 }
+"""The message for each node condition that can reject a pod."""
 
 
-def _name(key: str) -> str:
+def _name_from_key(key: str) -> str:
+    """Return the name from a key of the form "namespace/name"."""
     return key.partition("/")[2]
 
 
-_TEXTS: Final[Mapping[type[Cause], str | Callable[[Any], str]]] = {
+_REASON_TEXTS: Final[Mapping[type[Cause], str | Callable[[Any], str]]] = {
     SnapshotLacks: lambda cause: f"not checked: {cause.kind} not read",
     NotModelled: lambda cause: f"not checked: {cause.what}",
     never_tried.SchedulerNotServed: lambda cause: (
         f"no scheduler for schedulerName {cause.scheduler_name}"
     ),
-    UnhealthyNode: lambda cause: _CONDITIONS[cause.condition],
+    UnhealthyNode: lambda cause: _CONDITION_TEXTS[cause.condition],
     placement.NodeCordoned: "node(s) were unschedulable",
     placement.OtherNodeNamed: "node(s) didn't match the requested hostname",
     placement.NodeAffinityMismatch: "node(s) didn't match node selector",
@@ -61,11 +69,17 @@ _TEXTS: Final[Mapping[type[Cause], str | Callable[[Any], str]]] = {
     claims.NoVolumeToBind: "node(s) didn't find available persistent volumes to bind",
     claims.VolumeInOtherZone: "node(s) had no available volume zone",
 }
+"""The message for each of the other causes against a node, or a function that builds it.
 
-_ERRORS: Final[Mapping[type[Cause], str | Callable[[Any], str]]] = {
-    claims.ClaimNotFound: lambda cause: f'persistentvolumeclaim "{_name(cause.claim)}" not found',
+The first three are kschedx's own, because the real scheduler has no message for these cases.
+"""
+
+_ERROR_TEXTS: Final[Mapping[type[Cause], str | Callable[[Any], str]]] = {
+    claims.ClaimNotFound: lambda cause: (
+        f'persistentvolumeclaim "{_name_from_key(cause.claim)}" not found'
+    ),
     claims.ClaimBeingDeleted: lambda cause: (
-        f'persistentvolumeclaim "{_name(cause.claim)}" is being deleted'
+        f'persistentvolumeclaim "{_name_from_key(cause.claim)}" is being deleted'
     ),
     claims.ClaimNotBound: "pod has unbound immediate PersistentVolumeClaims",
     claims.BindingModeNotSet: lambda cause: (
@@ -77,30 +91,41 @@ _ERRORS: Final[Mapping[type[Cause], str | Callable[[Any], str]]] = {
 
 
 def error_in(verdict: PluginResult | None) -> str:
-    """Return the error message if a verdict aborts the whole scheduling cycle."""
-    causes = verdict.causes if verdict is not None else ()
-    return next((_text(cause, _ERRORS) for cause in causes if type(cause) in _ERRORS), "")
+    """Return the error message if the verdict aborts the whole scheduling cycle, otherwise ""."""
+    if verdict is None:
+        return ""
+    for cause in verdict.causes:
+        if type(cause) in _ERROR_TEXTS:
+            return _look_up_text(cause, _ERROR_TEXTS)
+    return ""
 
 
-def _text(cause: Cause, texts: Mapping[type[Cause], str | Callable[[Any], str]]) -> str:
+def _look_up_text(cause: Cause, texts: Mapping[type[Cause], str | Callable[[Any], str]]) -> str:
     text = texts[type(cause)]
     return text if isinstance(text, str) else text(cause)
 
 
 def is_legacy_reason(reason: str) -> bool:
     """Return whether a reason in a FitError message is one that 1.11 can produce."""
-    fixed = {_AFFINITY, *_NEIGHBOURS.values(), *_CONDITIONS.values(), *_TEXTS.values()}
-    return reason in fixed or reason.startswith("Insufficient ")
+    known_reasons = {
+        _GENERIC_AFFINITY_TEXT,
+        *_AFFINITY_TEXTS.values(),
+        *_CONDITION_TEXTS.values(),
+        *_REASON_TEXTS.values(),
+    }
+    return reason in known_reasons or reason.startswith("Insufficient ")
 
 
 def texts_of(verdict: PluginResult) -> list[str]:
     """Return the scheduler's messages for a verdict's causes, without duplicates."""
     texts: list[str] = []
     for cause in verdict.causes:
-        if type(cause) in _NEIGHBOURS:
-            texts += (_AFFINITY, _NEIGHBOURS[type(cause)])
+        if type(cause) in _AFFINITY_TEXTS:
+            texts += (_GENERIC_AFFINITY_TEXT, _AFFINITY_TEXTS[type(cause)])
         else:
-            texts.append(_text(cause, _ERRORS if type(cause) in _ERRORS else _TEXTS))
+            texts.append(
+                _look_up_text(cause, _ERROR_TEXTS if type(cause) in _ERROR_TEXTS else _REASON_TEXTS)
+            )
     return list(dict.fromkeys(texts))
 
 

@@ -1,4 +1,8 @@
-"""The filters that are the same in all releases: node affinity, host ports and inline disks.
+"""Checks that all kube-scheduler releases share: node affinity, host ports and inline disks.
+
+The filter plugins of current releases and the predicates of 1.11 both call these functions. A check
+yields "causes", which are typed reasons why a pod does not fit a node, such as `HostPortTaken`. If
+it yields nothing, the node passes.
 
 Upstream: plugins/volumerestrictions/volume_restrictions.go (v1.35.4), isVolumeConflict; the same in
 pkg/scheduler/algorithm/predicates/predicates.go (v1.11.10).
@@ -18,18 +22,27 @@ from kschedx.replay.engine.causes.placement import FailedRequirement, NodeAffini
 from kschedx.replay.engine.causes.room import DiskInUse, HostPortTaken
 
 NODE_NAME: Final = "metadata.name"
+"""The only field of a node that `matchFields` can select."""
 
 
 def _unmet_requirements(term: NodeTerm, node: NodeView) -> tuple[FailedRequirement, ...]:
+    """Return the matchExpressions and matchFields of one term that the node does not satisfy."""
     failed = []
-    for wanted, parsed in zip(term.term.match_expressions, term.labels, strict=False):
+    # `term.term` is the term as written in the pod. `labels` and `fields` are its parsed forms.
+    for written, parsed in zip(term.term.match_expressions, term.labels, strict=False):
         if not parsed.matches(node.labels):
-            node_value = node.labels.get(wanted.key)
-            failed.append(FailedRequirement(wanted.key, wanted.operator, wanted.values, node_value))
-    for wanted, (field, equal, value) in zip(term.term.match_fields, term.fields, strict=False):
+            node_value = node.labels.get(written.key)
+            failed.append(
+                FailedRequirement(written.key, written.operator, written.values, node_value)
+            )
+    for written, parsed_field in zip(term.term.match_fields, term.fields, strict=False):
+        field, must_equal, value = parsed_field
         node_value = node.name if field == NODE_NAME else None
-        if ((node_value or "") == value) is not equal:
-            failed.append(FailedRequirement(wanted.key, wanted.operator, wanted.values, node_value))
+        is_equal = (node_value or "") == value
+        if is_equal is not must_equal:
+            failed.append(
+                FailedRequirement(written.key, written.operator, written.values, node_value)
+            )
     return tuple(failed)
 
 
@@ -44,7 +57,10 @@ def nearest_failure(terms: Sequence[NodeTerm], node: NodeView) -> tuple[FailedRe
 
 
 def mismatch(required: RequiredNodeAffinity, node: NodeView) -> Iterator[NodeAffinityMismatch]:
-    """Yield one cause with the requirements that the node fails, or nothing if it matches."""
+    """Yield a cause if the node fails the pod's nodeSelector or required node affinity.
+
+    There is at most one cause, which lists the requirements that the node does not satisfy.
+    """
     if required.matches(node):
         return
     labels = node.labels
@@ -66,6 +82,7 @@ def ports_in_use(ports: Sequence[HostPort], node: NodeView) -> Iterator[HostPort
     """
     if not ports or not node.host_ports:
         return
+    # The node's own list of ports shows whether there is a conflict. Only then are its pods read.
     in_use = HostPorts(("", port) for port in node.host_ports)
     taken = [wanted for wanted in ports if in_use.holder(wanted) is not None]
     if not taken:
@@ -92,27 +109,29 @@ def exclusive_disks(pod: PodView) -> tuple[Volume, ...]:
 
 def disks_in_use(disks: Sequence[Volume], node: NodeView) -> Iterator[DiskInUse]:
     """Yield a cause for each conflict between one of `disks` and a pod on the node."""
-    for mine in disks:
-        for other in node.pods:
-            for disk in dict.fromkeys(_conflicting_disk(mine, v) for v in other.pod.spec.volumes):
+    for volume in disks:
+        for pod in node.pods:
+            conflicts = (_conflicting_disk(volume, other) for other in pod.pod.spec.volumes)
+            for disk in dict.fromkeys(conflicts):
                 if disk:
-                    yield DiskInUse(disk, other.key)
+                    yield DiskInUse(disk, pod.key)
 
 
-def _same_image(mine: RBDVolume, other: RBDVolume) -> bool:
+def _rbd_volumes_conflict(volume: RBDVolume, other: RBDVolume) -> bool:
+    """Return whether two Ceph RBD volumes use the same image, and at least one of them writes."""
     return (
-        not set(mine.monitors).isdisjoint(other.monitors)
-        and (mine.pool, mine.image) == (other.pool, other.image)
-        and not (mine.read_only and other.read_only)
+        not set(volume.monitors).isdisjoint(other.monitors)
+        and (volume.pool, volume.image) == (other.pool, other.image)
+        and not (volume.read_only and other.read_only)
     )
 
 
-def _conflicting_disk(mine: Volume, other: Volume) -> str:
+def _conflicting_disk(volume: Volume, other: Volume) -> str:
     """Return the disk that two volumes cannot share, or "" if they do not conflict.
 
     The disk is given by kind and name, such as "gcePersistentDisk data".
     """
-    gce = mine.gce_persistent_disk
+    gce = volume.gce_persistent_disk
     other_gce = other.gce_persistent_disk
     if (
         gce is not None
@@ -121,11 +140,12 @@ def _conflicting_disk(mine: Volume, other: Volume) -> str:
         and not (gce.read_only and other_gce.read_only)
     ):
         return f"gcePersistentDisk {gce.pd_name}"
-    ebs = mine.aws_elastic_block_store
+    # Unlike the other kinds, an EBS volume cannot even be shared read-only.
+    ebs = volume.aws_elastic_block_store
     other_ebs = other.aws_elastic_block_store
     if ebs is not None and other_ebs is not None and ebs.volume_id == other_ebs.volume_id:
         return f"awsElasticBlockStore {ebs.volume_id}"
-    iscsi = mine.iscsi
+    iscsi = volume.iscsi
     other_iscsi = other.iscsi
     if (
         iscsi is not None
@@ -134,8 +154,8 @@ def _conflicting_disk(mine: Volume, other: Volume) -> str:
         and not (iscsi.read_only and other_iscsi.read_only)
     ):
         return f"iscsi {iscsi.iqn}"
-    rbd = mine.rbd
+    rbd = volume.rbd
     other_rbd = other.rbd
-    if rbd is not None and other_rbd is not None and _same_image(rbd, other_rbd):
+    if rbd is not None and other_rbd is not None and _rbd_volumes_conflict(rbd, other_rbd):
         return f"rbd {rbd.pool}/{rbd.image}"
     return ""

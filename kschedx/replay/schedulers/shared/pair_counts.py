@@ -1,4 +1,10 @@
-"""Counts, per topology domain, of the pods that match affinity terms."""
+"""Counts, per topology domain, of the pods that match affinity terms.
+
+To check pod affinity on a node, a filter needs to know how many matching pods run in the node's
+topology domain. A domain is written as a "pair" of topology key and label value, such as
+("topology.kubernetes.io/zone", "eu-1a"). Preemption tries many small changes to a node's pods, so
+the counts can be updated without copying them all.
+"""
 
 from __future__ import annotations
 
@@ -31,12 +37,15 @@ class PairCounts(Record, Generic[K]):
     """Immutable match counts per topology domain. An updated copy stores only the differences."""
 
     base: Mapping[tuple[K, K], Sequence[Match[K]]]
+    """The original matches in each domain, before any call of `with_changes`."""
     keys: tuple[K, ...]
+    """The topology keys that occur in the matches, sorted."""
     changes: Mapping[tuple[K, K], int] = field(default_factory=dict)
     """How many matches each domain has gained or lost since the original counts, `base`."""
     removed_pods: frozenset[str] = frozenset()
     """Keys of the pods that were in the original counts, `base`, but have since been removed."""
     added: tuple[Match[K], ...] = ()
+    """The matches that `with_changes` has added to the original ones."""
 
     @classmethod
     def of(cls, matches: Iterable[Match[K]]) -> PairCounts[K]:
@@ -47,6 +56,7 @@ class PairCounts(Record, Generic[K]):
 
     @property
     def empty(self) -> bool:
+        """Whether no domain has a match."""
         return not any(self.count(pair) for pairs in (self.base, self.changes) for pair in pairs)
 
     def count(self, pair: tuple[K, K]) -> int:
@@ -54,6 +64,7 @@ class PairCounts(Record, Generic[K]):
         return len(self.base.get(pair, ())) + self.changes.get(pair, 0)
 
     def any_in(self, labels: Mapping[K, K]) -> bool:
+        """Return whether any domain of the node with these labels has a match."""
         for key in self.keys:  # noqa: SIM110  # called for every node: a generator is slower
             if key in labels and self.count((key, labels[key])) > 0:
                 return True
@@ -66,20 +77,25 @@ class PairCounts(Record, Generic[K]):
                 return match
         return next((match for match in self.added if match.pair == pair), None)
 
-    def with_changes(self, came: Sequence[Match[K]], gone: Sequence[Match[K]]) -> PairCounts[K]:
-        if not came and not gone:
+    def with_changes(self, added: Sequence[Match[K]], removed: Sequence[Match[K]]) -> PairCounts[K]:
+        """Return the counts after adding some matches and removing others."""
+        if not added and not removed:
             return self
         changes = dict(self.changes)
-        for difference, matches in ((1, came), (-1, gone)):
-            for match in matches:
-                changes[match.pair] = changes.get(match.pair, 0) + difference
-        left = {match.pod for match in gone}
+        for match in added:
+            changes[match.pair] = changes.get(match.pair, 0) + 1
+        for match in removed:
+            changes[match.pair] = changes.get(match.pair, 0) - 1
+        keys = {*self.keys, *(match.pair[0] for match in added)}
+        added_pods = {match.pod for match in added}
+        removed_pods = {match.pod for match in removed}
+        added_earlier = (match for match in self.added if match.pod not in removed_pods)
         return PairCounts(
             self.base,
-            tuple(sorted({*self.keys, *(match.pair[0] for match in came)}, key=str)),
+            tuple(sorted(keys, key=str)),
             changes,
-            (self.removed_pods | left) - {match.pod for match in came},
-            (*(match for match in self.added if match.pod not in left), *came),
+            (self.removed_pods | removed_pods) - added_pods,
+            (*added_earlier, *added),
         )
 
 
@@ -99,5 +115,6 @@ def conflicts(
         count = counts.count(pair) if key in labels else 0
         if count > 0:
             match = counts.example(pair)
-            selector, pod = ("", "") if match is None else (str(match.term.selector), match.pod)
+            selector = "" if match is None else str(match.term.selector)
+            pod = "" if match is None else match.pod
             yield cause(*pair, selector, pod, count)

@@ -1,4 +1,10 @@
-"""Filter plugins that are prepared once for a pod and can then be run on any node.
+"""Run a scheduler's filter plugins for one pod on any node.
+
+Each plugin first prepares a "state": what it can compute once for the pod, such as the number of
+matching pods in each zone. Running the plugins on a node then gives a "trace", with one "verdict"
+for each plugin that does not accept the node. A verdict's outcome is NOT_CHECKED if kschedx cannot
+tell, and any greater outcome is a rejection. Preemption uses the same methods for its "dry runs",
+in which pods are taken off a node to see whether the pod then fits.
 
 Upstream: pkg/scheduler/framework/runtime/framework.go (v1.35.4), RunFilterPluginsWithNominatedPods;
 pkg/scheduler/core/generic_scheduler.go (v1.11.10), podFitsOnNode.
@@ -42,13 +48,14 @@ class PluginRules(Rules):
 
         `adjusting` names the plugins whose state is updated when a dry run adds or removes pods.
         """
-        charge_work(Units.RULES_PREPARED)
-        chosen = tuple(plugins)
+        charge_work(Units.RULES_PREPARED)  # counts towards the limit on the work for one answer
+        prepared = tuple(plugins)
         names = set(adjusting)
-        self.plugins = tuple(plugin for plugin, _ in chosen)
-        self.states: States = tuple(state for _, state in chosen)
+        self.plugins = tuple(plugin for plugin, _ in prepared)
+        self.states: States = tuple(state for _, state in prepared)
         self.applicable = tuple(plugin.name for plugin in self.plugins)
-        self._adjusted = tuple(
+        # The default `update_state` does nothing, so only plugins that override it are called.
+        self._indexes_to_update = tuple(
             index
             for index, plugin in enumerate(self.plugins)
             if type(plugin).update_state is not FilterPlugin.update_state and plugin.name in names
@@ -62,14 +69,19 @@ class PluginRules(Rules):
         added: Sequence[PodView] = (),
         removed: Sequence[PodView] = (),
     ) -> States:
-        if not self._adjusted:
+        """Return the plugins' states after adding pods to `node` and removing pods from it."""
+        if not self._indexes_to_update:
             return states
         changed = list(states)
-        for index in self._adjusted:
+        for index in self._indexes_to_update:
             changed[index] = self.plugins[index].update_state(changed[index], node, added, removed)
         return tuple(changed)
 
     def _verdicts(self, states: States, node: NodeView, *, every: bool) -> list[PluginResult]:
+        """Run the plugins on a node, and return the verdicts of those that do not accept it.
+
+        Unless `every` is set, stop at the first rejection. Raises CycleError if a plugin fails.
+        """
         charge_work(Units.NODE_FILTERED)
         verdicts: list[PluginResult] = []
         for index, plugin in enumerate(self.plugins):  # faster than a strict zip
@@ -77,8 +89,8 @@ class PluginRules(Rules):
             try:
                 causes = tuple(plugin.filter(state, node))
             except CycleError as error:
-                # The scheduler stops at a node's first rejection, so this error never occurs there.
-                if _rejects(verdicts):
+                # The real scheduler stops at a node's first rejection, and never gets this far.
+                if _has_rejection(verdicts):
                     continue
                 error.plugin = plugin.name
                 raise
@@ -94,7 +106,10 @@ class PluginRules(Rules):
     def _with_nominated_pods(
         self, node: NodeView, states: States
     ) -> tuple[NodeView, States] | None:
-        """Add the pods nominated for a node, and return the updated node and plugin states."""
+        """Return the node and the plugins' states with the node's nominated pods added.
+
+        Return None if no such pod is nominated to the node.
+        """
         nominated = self.nominated.get(node.name)
         if not nominated:
             return None
@@ -104,12 +119,14 @@ class PluginRules(Rules):
         return node, states
 
     def reuse_for(self, pod: PodView, cluster: ClusterView) -> Self:
-        equal = copy.copy(self)
-        equal.pod = pod
-        equal.nominated = equal._nominated_pods(cluster)
-        return equal
+        """Return a copy for an equivalent pod, such as another replica, without preparing again."""
+        rules = copy.copy(self)
+        rules.pod = pod
+        rules.nominated = rules._nominated_pods(cluster)
+        return rules
 
     def _nominated_pods(self, cluster: ClusterView) -> Mapping[str, Sequence[PodView]]:
+        """Return the nominated pods whose room this pod must leave free, by node name."""
         raise NotImplementedError
 
     def trace(
@@ -120,6 +137,10 @@ class PluginRules(Rules):
         added: tuple[PodView, ...] = (),
         every: bool = True,
     ) -> NodeTrace:
+        """Run the filters on one node, after taking `removed` off it and putting `added` on it.
+
+        If `every` is set, the filters continue after the first rejection.
+        """
         states = self.states
         if removed:
             node = node.without(removed)
@@ -131,13 +152,17 @@ class PluginRules(Rules):
 
     def traces(self, cluster: ClusterView, *, every: bool) -> Traces:
         if every and self.narrowed_to is None:
-            # An error counts only on a node that no earlier plugin rejects: go node by node then.
+            # Going plugin by plugin is faster. But a plugin's error counts only on a node that no
+            # earlier plugin rejects, so after an error the nodes are filtered one by one.
             with suppress(CycleError):
                 return self._traces_by_plugin(cluster)
         return super().traces(cluster, every=every)
 
     def _traces_by_plugin(self, cluster: ClusterView) -> Traces:
-        """Run one plugin after the other on all nodes, once for nodes that it treats alike."""
+        """Run one plugin after the other on all nodes.
+
+        A plugin runs only once for a group of nodes that it cannot tell apart.
+        """
         charge_work(Units.NODE_FILTERED * len(cluster.nodes))
         builder = TracesBuilder(cluster.nodes, self.not_checked)
         for plugin, state in zip(self.plugins, self.states, strict=True):
@@ -145,8 +170,9 @@ class PluginRules(Rules):
                 if causes := tuple(plugin.filter(state, nodes[0])):
                     detailed = tuple(plugin.add_details(state, nodes[0], causes))
                     builder.add(plugin.name, detailed, nodes)
-        held = (cluster.nodes[name] for name in self.nominated if name in cluster.nodes)
-        return builder.build({node.name: self.trace(node) for node in held})
+        # The loop has ignored nominated pods, so their nodes are filtered again one by one.
+        nominated_nodes = (cluster.nodes[name] for name in self.nominated if name in cluster.nodes)
+        return builder.build({node.name: self.trace(node) for node in nominated_nodes})
 
     def trace_with(self, states: States, node: NodeView, *, every: bool) -> NodeTrace:
         """Run the filters on a node using the given plugin states, and return their verdicts.
@@ -154,13 +180,17 @@ class PluginRules(Rules):
         The states may come from `after`, which adds or removes pods. If `every` is true, the
         filters continue after the first rejection.
         """
-        held = self._with_nominated_pods(node, states) if self.nominated else None
-        if held is not None:
-            with_nominated = self._verdicts(held[1], held[0], every=every)
-            if _rejects(with_nominated):
-                alone = every and self._first_outcome(states, node) <= NOT_CHECKED
-                verdicts = (*self.not_checked, *with_nominated)
-                return NodeTrace(node.name, verdicts, fits_without_nominated=alone)
+        # As upstream, filter twice. The pod must fit with the node's nominated pods. It must also
+        # fit without them, because its affinity cannot rely on pods that may never run there.
+        with_nominated = self._with_nominated_pods(node, states) if self.nominated else None
+        if with_nominated is not None:
+            fuller_node, fuller_states = with_nominated
+            verdicts = self._verdicts(fuller_states, fuller_node, every=every)
+            if _has_rejection(verdicts):
+                fits_without = every and self._first_outcome(states, node) <= NOT_CHECKED
+                return NodeTrace(
+                    node.name, (*self.not_checked, *verdicts), fits_without_nominated=fits_without
+                )
         return NodeTrace(node.name, (*self.not_checked, *self._verdicts(states, node, every=every)))
 
     def trace_or_failure(self, states: States, node: NodeView, *, every: bool) -> NodeTrace:
@@ -176,20 +206,24 @@ class PluginRules(Rules):
             return NodeTrace(node.name, (PluginResult(error.plugin, (failed,)),))
 
     def rejected_by_node_alone(self, node: NodeView) -> bool:
-        return any(
-            cause.outcome > NOT_CHECKED
-            for plugin, state in zip(self.plugins, self.states, strict=True)
-            if isinstance(plugin, NodeFilter)
-            for cause in plugin.filter(state, node)
-        )
+        """Return whether a filter that reads only the pod and this node rejects the node."""
+        for plugin, state in zip(self.plugins, self.states, strict=True):
+            if isinstance(plugin, NodeFilter):
+                for cause in plugin.filter(state, node):
+                    if cause.outcome > NOT_CHECKED:
+                        return True
+        return False
 
     def outcome(self, states: States, node: NodeView) -> FilterResult:
         """Run the filters on a node and return only the outcome, without the reasons."""
-        held = self._with_nominated_pods(node, states)
-        with_nominated = FITS if held is None else self._first_outcome(held[1], held[0])
-        if with_nominated > NOT_CHECKED:
-            return with_nominated
-        return max(with_nominated, self._first_outcome(states, node))
+        outcome = FITS
+        with_nominated = self._with_nominated_pods(node, states)
+        if with_nominated is not None:
+            fuller_node, fuller_states = with_nominated
+            outcome = self._first_outcome(fuller_states, fuller_node)
+        if outcome > NOT_CHECKED:
+            return outcome
+        return max(outcome, self._first_outcome(states, node))
 
     def _first_outcome(self, states: States, node: NodeView) -> FilterResult:
         """Run the filters up to the first rejection and return the outcome.
@@ -209,5 +243,5 @@ class PluginRules(Rules):
         return outcome
 
 
-def _rejects(verdicts: Sequence[PluginResult]) -> bool:
+def _has_rejection(verdicts: Sequence[PluginResult]) -> bool:
     return any(verdict.outcome > NOT_CHECKED for verdict in verdicts)

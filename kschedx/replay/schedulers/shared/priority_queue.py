@@ -1,4 +1,10 @@
-"""The scheduling queue, which holds active and unschedulable pods and picks the next to try.
+"""The scheduling queue of a simulated kube-scheduler, which picks the next pod to try.
+
+In a simulated rollout or drain, the queue's order decides which Pending pod gets the room that
+becomes free. A pod is "active" while it waits for its turn, and "unschedulable" after a failed
+attempt, until an event or a timeout makes it active again. A "held" pod, such as one with a
+scheduling gate, is not tried. The queues of 1.11 and of current releases derive from
+`PriorityQueue`, whose public methods are documented in `SimulatedQueue`.
 
 Upstream: pkg/scheduler/core/scheduling_queue.go (v1.11.10), PriorityQueue;
 pkg/scheduler/backend/queue/scheduling_queue.go (v1.35.4).
@@ -25,8 +31,10 @@ from kschedx.replay.engine.queue import (
 )
 
 FLUSH_EVERY_SECONDS: Final = 30
+"""How often kube-scheduler looks for pods that have been unschedulable for too long."""
 
-_AGE_SECONDS: Final = 30
+_BACKDATE_SECONDS: Final = 30
+"""How far a failed attempt is moved into the past to end its back-off, which is at most 10 s."""
 
 SortKey = tuple[Seconds, ...]
 """The sort key of a pod in the queue. The pod with the lowest key is tried first."""
@@ -36,27 +44,32 @@ class SortedPods(dict[str, QueuedPod]):
     """A dict of queued pods by pod key that also tracks the order in which they are tried."""
 
     def __init__(self) -> None:
-        self._places: deque[tuple[SortKey, QueuedPod]] = deque()
-        """The queue entries in sort order.
+        self._order: deque[tuple[SortKey, QueuedPod]] = deque()
+        """The (sort key, entry) pairs in sort order.
 
-        The list is cleaned lazily, so it may still have entries of pods that were removed.
+        Removing or replacing an entry in the dict leaves it in this deque. Such stale entries are
+        skipped, and are dropped once they reach the front.
         """
 
-    def add(self, entry: QueuedPod, place: SortKey) -> None:
+    def add(self, entry: QueuedPod, sort_key: SortKey) -> None:
         self[entry.pod.key] = entry
-        places = self._places
-        if not places or places[-1][0] < place:  # woken pods mostly come in their order
-            places.append((place, entry))
-        else:
-            insort(places, (place, entry), key=itemgetter(0))
+        order = self._order
+        if order:
+            last_key, _ = order[-1]
+            if sort_key <= last_key:
+                insort(order, (sort_key, entry), key=itemgetter(0))
+                return
+        # This is the common case, because requeued pods mostly arrive in sort order.
+        order.append((sort_key, entry))
 
     def first(self) -> QueuedPod | None:
-        places = self._places
-        while places:
-            entry = places[0][1]
+        """Return the entry with the lowest sort key, or None if there is no entry."""
+        order = self._order
+        while order:
+            _, entry = order[0]
             if self.get(entry.pod.key) is entry:
                 return entry
-            places.popleft()
+            order.popleft()
         return None
 
     def take_while(self, rejected_by: Rejects) -> list[tuple[QueuedPod, frozenset[str]]]:
@@ -67,16 +80,17 @@ class SortedPods(dict[str, QueuedPod]):
         those plugins.
         """
         taken = []
-        for _, entry in self._places:
+        for _, entry in self._order:
             if self.get(entry.pod.key) is entry:
                 plugins = rejected_by(entry.pod)
                 if not plugins:
                     break
                 taken.append((entry, plugins))
+        # The last one stays, because the simulation may still swap it with the next pod.
         del taken[-1:]
         for entry, _ in taken:
             del self[entry.pod.key]
-            self._places.popleft()  # this entry, or a removed one before it
+            self._order.popleft()  # this entry, or a stale one before it
         return taken
 
 
@@ -87,10 +101,11 @@ class PriorityQueue(SimulatedQueue):
     """Seconds after which an unschedulable pod is retried even without an event."""
 
     def __init__(self, rank: Rank = lambda pod: 0) -> None:
+        """Create an empty queue. Pods with a lower `rank` go first, whatever their priority."""
         self._rank = rank
         self._active = SortedPods()
         self._unschedulable: dict[str, QueuedPod] = {}
-        """The pods in the order in which they have failed."""
+        """The pods that wait for a retry, by key, in the order of their failed attempts."""
         self._held: dict[str, QueuedPod] = {}
         self._sequence = 0
 
@@ -123,19 +138,22 @@ class PriorityQueue(SimulatedQueue):
     def expire_backoffs(self) -> None:
         self._age(self._unschedulable)
 
-    def _age(self, part: dict[str, QueuedPod]) -> None:
-        for key, entry in part.items():
-            part[key] = replace(entry, timestamp=entry.timestamp - _AGE_SECONDS, attempts=1)
+    def _age(self, sub_queue: dict[str, QueuedPod]) -> None:
+        """Backdate the pods' last attempts, and reset their back-off to the shortest one."""
+        for key, entry in sub_queue.items():
+            sub_queue[key] = replace(
+                entry, timestamp=entry.timestamp - _BACKDATE_SECONDS, attempts=1
+            )
 
     def remove(self, key: str) -> None:
-        for part in self._sub_queues():
-            part.pop(key, None)
+        for sub_queue in self._sub_queues():
+            sub_queue.pop(key, None)
 
     def update(self, pod: PodView) -> None:
-        for part in self._sub_queues():
-            if pod.key in part:
-                part[pod.key] = replace(part[pod.key], pod=pod)
-        if pod.key in self._active:
+        for sub_queue in self._sub_queues():
+            if pod.key in sub_queue:
+                sub_queue[pod.key] = replace(sub_queue[pod.key], pod=pod)
+        if pod.key in self._active:  # the new entry is not in the sort order yet
             self._activate(self._active[pod.key])
 
     @property
@@ -160,6 +178,7 @@ class PriorityQueue(SimulatedQueue):
         return self._active.values()
 
     def swap(self, popped: QueuedPod, other: QueuedPod) -> QueuedPod:
+        """Put back `popped`, which was not tried after all, and pop `other` instead."""
         self._take(other)
         self._activate(replace(popped, attempts=popped.attempts - 1))
         return replace(other, attempts=other.attempts + 1)
@@ -172,9 +191,11 @@ class PriorityQueue(SimulatedQueue):
         )
 
     def move(self, event: PodEvent | NodeEvent, now: Seconds) -> tuple[PodView, ...]:
+        """Requeue the pods that the event may make schedulable; return them in queue order."""
         return self._wake(self._requeued_by(event, self._unschedulable.values()), now)
 
     def _wake(self, woken: Iterable[QueuedPod], now: Seconds) -> tuple[PodView, ...]:
+        """Requeue these unschedulable pods, and return them in queue order."""
         ordered = sorted([(self._sort_key(entry), entry) for entry in woken], key=itemgetter(0))
         for _, entry in ordered:
             del self._unschedulable[entry.pod.key]
@@ -182,25 +203,31 @@ class PriorityQueue(SimulatedQueue):
         return tuple([entry.pod for _, entry in ordered])
 
     def _retry(self, woken: Iterable[tuple[SortKey, QueuedPod]], now: Seconds) -> None:
-        for place, entry in woken:
-            self._active.add(entry, place)
+        """Make the requeued pods active. A subclass may make them back off first."""
+        for sort_key, entry in woken:
+            self._active.add(entry, sort_key)
 
     def advance(self, now: Seconds) -> None:
         """Requeue the pods that have been unschedulable for longer than `flush_after_seconds`.
 
         Upstream: flushUnschedulablePodsLeftover.
         """
-        waited = (
+        overdue = (
             entry
             for entry in self._unschedulable.values()
             if now - entry.timestamp > self.flush_after_seconds
         )
-        self._wake(waited, now)
+        self._wake(overdue, now)
 
     def next_event_at(self, changed: Seconds) -> Seconds | None:
+        """Return the time of the next periodic retry, or None if no retry is worth simulating.
+
+        `changed` is the time of the last change to any pod. A pod that has failed since then would
+        only fail again.
+        """
         oldest = next(iter(self._unschedulable.values()), None)
         if oldest is None or oldest.timestamp >= changed:
             return None
         due = oldest.timestamp + self.flush_after_seconds
-        # The flush runs every 30 seconds and takes those that are over the limit.
+        # The pod is retried by the first periodic flush after that time.
         return (math.floor(due / FLUSH_EVERY_SECONDS) + 1) * FLUSH_EVERY_SECONDS

@@ -1,5 +1,9 @@
 """Node scores that depend on how high a node's utilization would be.
 
+A scheduler configuration can give such a function as a `shape`, which is a list of points. For
+example, the points (0, 0) and (100, 10) prefer full nodes, and give the score 5 to a node that
+would be half full.
+
 Upstream: plugins/helper/shape_score.go (v1.35.4); 1.11 has the same in
 pkg/scheduler/algorithm/priorities/requested_to_capacity_ratio.go.
 Differences: none.
@@ -34,23 +38,26 @@ class UtilizationShape(Record):
 
     def at(self, utilization: int) -> int:
         """Return the score at this utilization in percent, with upstream's rounding."""
-        left, low = self.points[0]
+        left, left_score = self.points[0]
         if utilization <= left:
-            return low
-        for right, high in self.points[1:]:
+            return left_score
+        # Find the two points to the left and right of `utilization`, and interpolate between them.
+        for right, right_score in self.points[1:]:
             if utilization <= right:
-                return low + _divide((high - low) * (utilization - left), right - left)
+                rise = right_score - left_score
+                return left_score + _divide_towards_zero(rise * (utilization - left), right - left)
             left = right
-            low = high
-        return low
+            left_score = right_score
+        return left_score
 
     def of(self, requested: int, capacity: int) -> int:
+        """Return the score for using `requested` of `capacity`. No capacity counts as full."""
         if capacity == 0 or requested > capacity:
             return self.at(MAX_UTILIZATION)
         return self.at(requested * MAX_UTILIZATION // capacity)
 
 
-def _divide(dividend: int, divisor: int) -> int:
+def _divide_towards_zero(dividend: int, divisor: int) -> int:
     """Divide integers and round towards zero, as Go does."""
     quotient = abs(dividend) // divisor
     return quotient if dividend >= 0 else -quotient

@@ -1,4 +1,9 @@
-"""The work list of an action: the queues to process, with their jobs and tasks."""
+"""The work list of one Volcano action, such as allocate or preempt.
+
+An action goes through the queues, through each queue's jobs (PodGroups), and through each job's
+tasks (pods). An `Agenda` keeps a heap for each of these levels, ordered as the session's plugins
+say, for example by priority or by fair share.
+"""
 
 from typing import Self
 
@@ -18,12 +23,16 @@ class Agenda:
         """The jobs to process, by queue name."""
         self.tasks: dict[str, Heap[Task]] = {}
         """The tasks to process, by job key."""
-        self._added = 0
-        self._taken = 0
+        # These two counts are only for the progress display.
+        self._jobs_added = 0
+        self._jobs_taken = 0
 
     @classmethod
     def of_starving(cls, session: Session) -> Self:
-        """Return the jobs that may evict other pods, with their tasks that wait for a node."""
+        """Return an agenda of the "starving" jobs, with their pending tasks that have no gate.
+
+        A job is starving if the plugins let it evict other pods to get more resources.
+        """
         agenda = cls(session)
         for job in session.jobs.values():
             if not session.skips(job):
@@ -33,6 +42,7 @@ class Agenda:
         return agenda
 
     def add_queue(self, name: str) -> None:
+        """Add the queue with this name, unless it was added before."""
         if name not in self.jobs:
             self.jobs[name] = Heap(self._session.job_before)
             self.queues.push(self._session.queues[name])
@@ -40,13 +50,15 @@ class Agenda:
     def add_job(self, job: JobInfo) -> None:
         self.add_queue(job.queue)
         self.jobs[job.queue].push(job)
-        self._added += 1
+        self._jobs_added += 1
 
     def next_job(self, queue: str) -> JobInfo:
-        self._session.on_progress("PodGroups", self._taken, self._added)
-        self._taken += 1
+        """Remove and return the first job of the queue with this name, and report the progress."""
+        self._session.on_progress("PodGroups", self._jobs_taken, self._jobs_added)
+        self._jobs_taken += 1
         return self.jobs[queue].pop()
 
     def add_tasks(self, job: JobInfo, tasks: list[Task]) -> None:
+        """Add the job, with these of its tasks to process."""
         self.tasks[job.key] = Heap(self._session.task_before, tasks)
         self.add_job(job)

@@ -1,4 +1,9 @@
-"""Parsing of Volcano's configuration: actions, plugin tiers, switches and arguments.
+"""Parse Volcano's scheduler configuration, from its ConfigMap or from `--scheduler-config`.
+
+The configuration lists the "actions" that each scheduling cycle runs, such as "enqueue, allocate,
+backfill", and the plugins that these consult. The plugins are grouped in "tiers", and an earlier
+tier takes precedence. Each plugin has "switches", such as `enableJobOrder`, which turn its
+callbacks on or off, and free-form "arguments".
 
 Upstream: pkg/scheduler/util.go, conf/scheduler_conf.go, framework/arguments.go (v1.15).
 Differences: a switch with a value of the wrong type is an error. An argument with a value of the
@@ -26,6 +31,7 @@ from kschedx.replay.schedulers.shared.configuration import (
 )
 
 KUBERNETES: Final = parse_release("1.36", {})
+"""The Kubernetes release whose filter and score plugins this version of Volcano contains."""
 
 
 class Switch(enum.Enum):
@@ -59,17 +65,18 @@ class Switch(enum.Enum):
     HIERARCHY = "enableHierarchy"
 
 
-_EXPECTED: Final = f"expected what ConfigMap {VOLCANO_MAP} holds: actions and tiers"
+_DEFAULT_HINT: Final = f"expected what ConfigMap {VOLCANO_MAP} holds: actions and tiers"
+"""The hint for a configuration error that has no hint of its own."""
 GANG: Final = "gang"
 """The name prefix of the actions gangpreempt and gangreclaim.
 
 These actions evict pods to make room for a whole PodGroup.
 """
-_OFF: Final = frozenset((Switch.CLUSTER_ORDER, Switch.HIERARCHY))
+_OFF_BY_DEFAULT: Final = frozenset((Switch.CLUSTER_ORDER, Switch.HIERARCHY))
 """Plugin settings that are off unless the configuration turns them on."""
 
 
-_HARMLESS: Final = frozenset(
+_NON_BLOCKING_PLUGINS: Final = frozenset(
     (
         "cdp",
         "network-topology-aware",
@@ -94,11 +101,12 @@ class Arguments(dict[str, Any]):
 
     def number(self, key: str, default: float) -> float:
         value = self.get(key)
-        is_number = isinstance(value, int | float) and not isinstance(value, bool)
-        return float(value) if is_number and value is not None else default
+        if isinstance(value, int | float) and not isinstance(value, bool):
+            return float(value)
+        return default
 
     def boolean(self, key: str, *, default: bool) -> bool:
-        value = _boolean(self.get(key))
+        value = _parse_boolean(self.get(key))
         return default if value is None else value
 
     def text(self, key: str, default: str = "") -> str:
@@ -106,7 +114,7 @@ class Arguments(dict[str, Any]):
         return value if isinstance(value, str) else default
 
 
-def _boolean(value: object) -> bool | None:
+def _parse_boolean(value: object) -> bool | None:
     """Return the value as a boolean, or None if YAML 1.1 would not read it as one."""
     if isinstance(value, str):
         return BOOLEAN_WORDS.get(value)
@@ -122,13 +130,14 @@ class PluginOption(Record):
     arguments: Arguments = field(default_factory=Arguments)
 
     def enabled(self, switch: Switch) -> bool:
-        return self.switches.get(switch, switch not in _OFF)
+        return self.switches.get(switch, switch not in _OFF_BY_DEFAULT)
 
 
 Tier = tuple[PluginOption, ...]
 
 
-def _tier(names: str) -> Tier:
+def _default_tier(names: str) -> Tier:
+    """Return a tier of plugins with default settings, from names that are separated by spaces."""
     return tuple(PluginOption(name) for name in names.split())
 
 
@@ -137,8 +146,8 @@ class VolcanoConfiguration(Record):
 
     actions: tuple[str, ...] = ("enqueue", "allocate", "backfill")
     tiers: tuple[Tier, ...] = (
-        _tier("priority gang conformance"),
-        _tier("overcommit drf predicates proportion nodeorder"),
+        _default_tier("priority gang conformance"),
+        _default_tier("overcommit drf predicates proportion nodeorder"),
     )
     arguments: Mapping[str, Arguments] = field(default_factory=dict)
     """The arguments of each action, by action name."""
@@ -148,20 +157,31 @@ class VolcanoConfiguration(Record):
     """Keys that the real scheduler ignores, such as "tiers[0].plugins[1].enableJobOder"."""
 
     def plugin(self, name: str) -> PluginOption | None:
-        return next((p for tier in self.tiers for p in tier if p.name == name), None)
+        """Return the settings of the plugin with this name, or None if no tier lists it."""
+        for tier in self.tiers:
+            for plugin in tier:
+                if plugin.name == name:
+                    return plugin
+        return None
 
     def arguments_of(self, action: str) -> Arguments:
         return self.arguments.get(action, Arguments())
 
     @property
     def texts(self) -> frozenset[str]:
-        """All strings in the arguments of plugins and actions, split at commas."""
-        plugins = (plugin.arguments for tier in self.tiers for plugin in tier)
-        texts = [t for a in (*plugins, *self.arguments.values()) for i in a.items() for t in i]
-        parts = (
-            part.strip() for text in texts if isinstance(text, str) for part in text.split(",")
-        )
-        return frozenset(part.removeprefix("binpack.resources.") for part in parts)
+        """All strings in the arguments of plugins and actions, split at commas.
+
+        These include resource names, which must stay as they are when a snapshot is redacted.
+        """
+        plugin_arguments = (plugin.arguments for tier in self.tiers for plugin in tier)
+        texts: set[str] = set()
+        for arguments in (*plugin_arguments, *self.arguments.values()):
+            for text in (*arguments.keys(), *arguments.values()):
+                if isinstance(text, str):
+                    # The key "binpack.resources.nvidia.com/gpu" ends in a resource name.
+                    for part in text.split(","):
+                        texts.add(part.strip().removeprefix("binpack.resources."))
+        return frozenset(texts)
 
     @property
     def may_refuse(self) -> tuple[str, ...]:
@@ -169,10 +189,11 @@ class VolcanoConfiguration(Record):
 
         If there are any, the real scheduler may not place a pod that kschedx places.
         """
-        return tuple(name for name in self.not_modelled if name not in _HARMLESS)
+        return tuple(name for name in self.not_modelled if name not in _NON_BLOCKING_PLUGINS)
 
     @property
     def not_modelled(self) -> tuple[str, ...]:
+        """The names of the configured actions and plugins that kschedx does not model."""
         plugins = (p.name for tier in self.tiers for p in tier if p.name not in PLUGINS)
         return tuple(dict.fromkeys((*self.gang_evictions, *plugins)))
 
@@ -194,9 +215,9 @@ def parse_configuration(
         if isinstance(value, Mapping) and value.get("kind") == "ConfigMap":
             data = as_mapping(value.get("data"), "data")
             return parse_text(configured_text(data), source)
-        return _configuration(value)
+        return _parse_document(value)
     except ConfigurationError as error:
-        raise error.in_file(source, _EXPECTED) from error
+        raise error.in_file(source, _DEFAULT_HINT) from error
 
 
 def parse_text(text: str, source: str = "scheduler configuration") -> VolcanoConfiguration:
@@ -205,7 +226,9 @@ def parse_text(text: str, source: str = "scheduler configuration") -> VolcanoCon
     from kschedx.model.snapshot.files.yaml_values import documents
 
     values = [document.value for document in documents(text, source) if document.value is not None]
-    return parse_configuration(values[0], source) if values else VolcanoConfiguration()
+    if not values:
+        return VolcanoConfiguration()
+    return parse_configuration(values[0], source)
 
 
 def is_configuration(value: object) -> bool:
@@ -228,27 +251,35 @@ def settings_of(config_map: ConfigMap | None) -> VolcanoConfiguration:
         return VolcanoConfiguration(assumed=error.message)
 
 
-def _configuration(value: object) -> VolcanoConfiguration:
-    item = as_mapping(value, "top level")
-    if "apiVersion" in item or "kind" in item:
-        raise ConfigurationError(f"this is a {item.get('kind')}, not a configuration of Volcano")
-    known = ("actions", "tiers", "configurations", "metrics")
-    ignored = [str(key) for key in item if key not in known]
+def _parse_document(value: object) -> VolcanoConfiguration:
+    """Parse the configuration itself, without a ConfigMap around it. Raises ConfigurationError."""
+    document = as_mapping(value, "top level")
+    if "apiVersion" in document or "kind" in document:
+        raise ConfigurationError(
+            f"this is a {document.get('kind')}, not a configuration of Volcano"
+        )
+    known_keys = ("actions", "tiers", "configurations", "metrics")
+    ignored = [str(key) for key in document if key not in known_keys]
+
     tiers = []
-    for tier, place in mappings_in(item.get("tiers"), "tiers"):
-        ignored += [f"{place}.{key}" for key in tier if key != "plugins"]
-        plugins = mappings_in(tier.get("plugins"), f"{place}.plugins")
-        tiers.append(tuple(_plugin(plugin, where, ignored) for plugin, where in plugins))
-        _reject_conflict(tiers[-1], place)
+    for tier_entry, tier_path in mappings_in(document.get("tiers"), "tiers"):
+        ignored += [f"{tier_path}.{key}" for key in tier_entry if key != "plugins"]
+        plugins = mappings_in(tier_entry.get("plugins"), f"{tier_path}.plugins")
+        tier = tuple(_parse_plugin(plugin, plugin_path, ignored) for plugin, plugin_path in plugins)
+        _reject_conflict(tier, tier_path)
+        tiers.append(tier)
+
+    # The list "configurations" holds the arguments of the actions.
     arguments: dict[str, Arguments] = {}
-    for action, place in mappings_in(item.get("configurations"), "configurations"):
-        given = Arguments(as_mapping(action.get("arguments"), f"{place}.arguments"))
-        arguments.setdefault(as_name(action.get("name"), place), given)
-    actions = _actions(item.get("actions"))
+    for action, path in mappings_in(document.get("configurations"), "configurations"):
+        action_arguments = Arguments(as_mapping(action.get("arguments"), f"{path}.arguments"))
+        arguments.setdefault(as_name(action.get("name"), path), action_arguments)
+    actions = _parse_actions(document.get("actions"))
     return VolcanoConfiguration(actions, tuple(tiers), arguments, ignored=tuple(ignored))
 
 
-def _actions(value: object) -> tuple[str, ...]:
+def _parse_actions(value: object) -> tuple[str, ...]:
+    """Parse a list of actions such as "enqueue, allocate". Raises ConfigurationError."""
     if not value:
         return ()
     if not isinstance(value, str):
@@ -256,43 +287,44 @@ def _actions(value: object) -> tuple[str, ...]:
     names = tuple(name.strip() for name in value.split(","))
     for name in names:
         if name not in ACTIONS:
-            near = closest_names(name, ACTIONS, 1)
+            similar = closest_names(name, ACTIONS, 1)
             raise ConfigurationError(
                 f"actions: Volcano has no action {name!r}",
-                did_you_mean(near) or f"the actions are {', '.join(ACTIONS)}",
+                did_you_mean(similar) or f"the actions are {', '.join(ACTIONS)}",
             )
     return names
 
 
-def _plugin(item: Mapping[str, Any], place: str, ignored: list[str]) -> PluginOption:
+def _parse_plugin(entry: Mapping[str, Any], path: str, ignored: list[str]) -> PluginOption:
     """Parse one plugin entry of Volcano's configuration.
 
-    `place` is the entry's path, such as "tiers[0].plugins[1]". The paths of unknown keys are
+    `path` is the entry's path, such as "tiers[0].plugins[1]". The paths of unknown keys are
     appended to `ignored`.
     """
-    by_key = {switch.value: switch for switch in Switch}
+    switch_by_key = {switch.value: switch for switch in Switch}
     switches = {}
-    for key, setting in item.items():
-        if key in by_key and setting is not None:
-            on = _boolean(setting)
-            if on is None:
+    for key, setting in entry.items():
+        if key in switch_by_key and setting is not None:
+            enabled = _parse_boolean(setting)
+            if enabled is None:
                 raise ConfigurationError(
-                    f"{place}.{key}: expected true or false, found {setting!r}",
+                    f"{path}.{key}: expected true or false, found {setting!r}",
                     "write true or false",
                 )
-            switches[by_key[key]] = on
-        elif key not in by_key and key not in ("name", "arguments"):
-            ignored.append(f"{place}.{key}")
-    arguments = as_mapping(item.get("arguments"), f"{place}.arguments")
-    return PluginOption(as_name(item.get("name"), place), switches, Arguments(arguments))
+            switches[switch_by_key[key]] = enabled
+        elif key not in switch_by_key and key not in ("name", "arguments"):
+            ignored.append(f"{path}.{key}")
+    arguments = as_mapping(entry.get("arguments"), f"{path}.arguments")
+    return PluginOption(as_name(entry.get("name"), path), switches, Arguments(arguments))
 
 
-def _reject_conflict(tier: Tier, place: str) -> None:
+def _reject_conflict(tier: Tier, path: str) -> None:
+    """Raise ConfigurationError if the tier combines plugins that Volcano refuses to combine."""
     names = {plugin.name for plugin in tier}
     if "proportion" in names and any(
         plugin.name == "drf" and plugin.enabled(Switch.HIERARCHY) for plugin in tier
     ):
         raise ConfigurationError(
-            f"{place}: drf with enableHierarchy cannot share a tier with proportion",
+            f"{path}: drf with enableHierarchy cannot share a tier with proportion",
             "Volcano refuses this and keeps its previous configuration",
         )

@@ -1,5 +1,9 @@
 """A priority queue that behaves like Go's, even if the sort keys of queued items change.
 
+Volcano keeps its queues and PodGroups in heaps that are ordered by their share of the cluster.
+These shares change while the items are in the heap. To predict which PodGroup goes first, the heap
+must therefore make the same comparisons and swaps as Go's.
+
 Upstream: pkg/scheduler/util/priority_queue.go on Go's container/heap.
 Differences: none. Python's heapq is not used because it compares items in a different order, which
 gives different results once sort keys have changed.
@@ -30,13 +34,14 @@ class Heap(Generic[T]):
         items = self._items
         less = self._less
         items.append(item)
-        place = len(items) - 1
-        while place > 0:
-            parent = (place - 1) // 2
-            if not less(items[place], items[parent]):
+        # Move the new item up until its parent is not greater.
+        index = len(items) - 1
+        while index > 0:
+            parent = (index - 1) // 2
+            if not less(items[index], items[parent]):
                 break
-            items[place], items[parent] = items[parent], items[place]
-            place = parent
+            items[index], items[parent] = items[parent], items[index]
+            index = parent
 
     def pop(self) -> T:
         """Remove and return the first item. Raises IndexError if the heap is empty."""
@@ -44,12 +49,13 @@ class Heap(Generic[T]):
         less = self._less
         end = len(items) - 1
         items[0], items[end] = items[end], items[0]
-        place = 0
-        while (child := 2 * place + 1) < end:
+        # The last item is now at the root. Move it down until none of its children is smaller.
+        index = 0
+        while (child := 2 * index + 1) < end:
             if child + 1 < end and less(items[child + 1], items[child]):
                 child += 1
-            if not less(items[child], items[place]):
+            if not less(items[child], items[index]):
                 break
-            items[place], items[child] = items[child], items[place]
-            place = child
+            items[index], items[child] = items[child], items[index]
+            index = child
         return items.pop()

@@ -1,4 +1,8 @@
-"""Tasks and jobs, which represent pods and their PodGroups during one session.
+"""Tasks and jobs: Volcano's view of pods and their PodGroups during one scheduling cycle.
+
+A `Task` is a pod, and a `JobInfo` is a PodGroup with its pods. Both change while the cycle (a
+"session") places and evicts pods. A job may start only once it is "ready", that is, once
+`minMember` of its tasks have a node.
 
 Upstream: pkg/scheduler/api/job_info.go, pod_info.go, types.go (v1.15).
 Differences: sub-jobs are not modelled.
@@ -21,7 +25,8 @@ PREEMPTABLE: Final = "volcano.sh/preemptable"
 PRIORITY: Final = "volcano.sh/task-priority"
 QUEUE_GATE: Final = "scheduling.volcano.sh/queue-allocation-gate"
 """The scheduling gate that Volcano itself sets and removes."""
-_TRUE: Final = frozenset(("1", "t", "T", "true", "TRUE", "True"))
+_TRUE_WORDS: Final = frozenset(("1", "t", "T", "true", "TRUE", "True"))
+"""The strings that Go's strconv.ParseBool reads as true."""
 
 
 class TaskStatus(enum.Enum):
@@ -29,16 +34,21 @@ class TaskStatus(enum.Enum):
 
     PENDING = "Pending"
     ALLOCATED = "Allocated"
+    """The session has given the task idle resources on a node, but has not bound it yet."""
     PIPELINED = "Pipelined"
+    """The session has reserved resources for the task that terminating pods still hold."""
     BINDING = "Binding"
+    """The session has decided to bind the task to its node."""
     BOUND = "Bound"
+    """The pod has a node, but is not running yet."""
     RUNNING = "Running"
     RELEASING = "Releasing"
+    """The pod is terminating, or the session has evicted it."""
     SUCCEEDED = "Succeeded"
     FAILED = "Failed"
     UNKNOWN = "Unknown"
 
-    __hash__ = object.__hash__
+    __hash__ = object.__hash__  # faster than Enum's own, which is written in Python
 
 
 HOLDING: Final = frozenset(
@@ -46,9 +56,12 @@ HOLDING: Final = frozenset(
 )
 """The statuses in which a task's resources count as allocated. Upstream: AllocatedStatus."""
 READY: Final = (*HOLDING, TaskStatus.SUCCEEDED)
+"""The statuses in which a task counts towards its job's `minMember`."""
 SCHEDULED: Final = (TaskStatus.RUNNING, TaskStatus.BOUND, TaskStatus.FAILED, TaskStatus.SUCCEEDED)
+"""The statuses that count as scheduled when the PodGroup's phase is computed."""
 COMPLETED: Final = (TaskStatus.FAILED, TaskStatus.SUCCEEDED)
 EVICTABLE: Final = frozenset((TaskStatus.BOUND, TaskStatus.RUNNING))
+"""The statuses in which the preempt action may evict a task."""
 
 
 class TransactionContext(Record):
@@ -91,24 +104,28 @@ class Task:
         self.view = view
         self.uid = meta.uid or view.key
         self.job: JobInfo | None = None
+        """The pod's PodGroup; None if it has none that the session knows."""
         self.role = meta.annotations.get(TASK_ANNOTATION) or meta.labels.get(TASK_ANNOTATION, "")
-        self.priority = _priority(meta.annotations.get(PRIORITY), spec.priority)
+        """The part that the pod plays in its job, such as "worker"; may be empty."""
+        self.priority = _task_priority(meta.annotations.get(PRIORITY), spec.priority)
         self.request = Resources.of_request(
             pod_requests(pod, view.accounting, use_status=False, pod_level=False)
         )
         self.best_effort = self.request.empty
-        text = meta.annotations.get(PREEMPTABLE, meta.labels.get(PREEMPTABLE))
-        self.preemptable = text is None or text in _TRUE
+        preemptable = meta.annotations.get(PREEMPTABLE, meta.labels.get(PREEMPTABLE))
+        self.preemptable = preemptable is None or preemptable in _TRUE_WORDS
         self.never_preempts = spec.preemption_policy == PREEMPT_NEVER
         gates = {gate.name for gate in spec.scheduling_gates}
         self.gated = bool(gates)
         self.only_queue_gate = gates == {QUEUE_GATE}
-        self.status = _status(view)
+        self.status = _initial_status(view)
         self.node = spec.node_name
         self.evicted = False
         """Whether other pods were evicted to free resources for this task."""
         self.last: TransactionContext | None = None
-        self.index = _index(view.name)
+        """The task's last placement or eviction that was undone; None if there is none."""
+        self.index = _index_in_name(view.name)
+        """The number at the end of the pod's name, which orders tasks of equal priority."""
 
     def __repr__(self) -> str:
         return f"Task({self.view.key}, {self.status.value}, {self.node})"
@@ -122,14 +139,15 @@ class Task:
         return self.view.pod.metadata.creation_timestamp or ""
 
 
-def _priority(annotation: str | None, priority: int | None) -> int:
+def _task_priority(annotation: str | None, priority: int | None) -> int:
+    """Return a task's priority: that of its annotation, or else the pod's `priority`, or else 1."""
     try:
         return int(annotation or "")
     except ValueError:
         return 1 if priority is None else priority
 
 
-def _status(view: PodView) -> TaskStatus:
+def _initial_status(view: PodView) -> TaskStatus:
     pod = view.pod
     phase = pod.status.phase
     if phase in (SUCCEEDED, FAILED):
@@ -143,7 +161,7 @@ def _status(view: PodView) -> TaskStatus:
     return TaskStatus.BOUND if pod.spec.node_name else TaskStatus.PENDING
 
 
-def _index(name: str) -> int | None:
+def _index_in_name(name: str) -> int | None:
     """Return the number at the end of a pod name such as "job-task-3", or None."""
     parts = name.split("-")
     return int(parts[-1]) if len(parts) >= 3 and parts[-1].isdecimal() else None
@@ -166,7 +184,9 @@ class JobInfo:
         self.priority = priority
         self.min_available = spec.min_member
         self.role_min: Mapping[str, int] = spec.min_task_member
+        """The minimum number of tasks for each role, such as "worker"."""
         self.role_total = sum(spec.min_task_member.values())
+        """The sum of the roles' minimums."""
         self.created = group.metadata.creation_timestamp or ""
         self.phase = group.status.phase
         self.min_resources = (
@@ -175,8 +195,11 @@ class JobInfo:
         self.tasks: dict[str, Task] = {}
         """The job's tasks, by UID."""
         self.by_status: dict[TaskStatus, dict[str, Task]] = {status: {} for status in TaskStatus}
+        """The job's tasks, by status and then by UID."""
         self.allocated = Resources()
+        """The total requests of the tasks whose status is in `HOLDING`."""
         self.pending_best_effort = 0
+        """The number of pending tasks that request no resources."""
 
     def __repr__(self) -> str:
         return f"Job({self.key})"
@@ -184,9 +207,10 @@ class JobInfo:
     def add(self, task: Task) -> None:
         task.job = self
         self.tasks[task.uid] = task
-        self._enter(task)
+        self._count_task(task)
 
-    def _enter(self, task: Task) -> None:
+    def _count_task(self, task: Task) -> None:
+        """Add the task to `by_status` and to the totals, according to its current status."""
         self.by_status[task.status][task.uid] = task
         if task.status in HOLDING:
             self.allocated.add(task.request)
@@ -194,13 +218,14 @@ class JobInfo:
             self.pending_best_effort += 1
 
     def update(self, task: Task, status: TaskStatus) -> None:
+        """Change the status of one of the job's tasks, and keep the totals in step."""
         del self.by_status[task.status][task.uid]
         if task.status in HOLDING:
             self.allocated.sub(task.request)
         elif task.status is TaskStatus.PENDING and task.best_effort:
             self.pending_best_effort -= 1
         task.status = status
-        self._enter(task)
+        self._count_task(task)
 
     def count(self, statuses: Iterable[TaskStatus]) -> int:
         return sum(len(self.by_status[status]) for status in statuses)
@@ -209,6 +234,7 @@ class JobInfo:
         return list(self.by_status[TaskStatus.PENDING].values())
 
     def ungated(self) -> list[Task]:
+        """Return the pending tasks that have no scheduling gate."""
         return [task for task in self.pending() if not task.gated]
 
     @property
@@ -218,31 +244,37 @@ class JobInfo:
 
     @property
     def ready(self) -> bool:
+        """Whether enough tasks have a node for the job to start.
+
+        Pending tasks without requests count too. The backfill action places them later.
+        """
         return self.ready_count + self.pending_best_effort >= self.min_available
 
     @property
     def not_enqueued(self) -> bool:
+        """Whether the job still waits for the enqueue action to admit it to its queue."""
         return self.phase in ("", "Pending")
 
     @property
     def elastic(self) -> Resources:
+        """The resources that the job holds beyond its `minResources`."""
         return self.allocated.exceeding(self.min_resources or Resources())
 
-    def without_gated(self, wanted: Resources) -> Resources:
-        """Return `wanted` minus the resource requests of the job's gated pods.
+    def without_gated(self, resources: Resources) -> Resources:
+        """Return `resources` minus the resource requests of the job's gated pods.
 
         A pod is gated if it has a scheduling gate other than Volcano's own `queue-allocation-gate`.
         Upstream: DeductSchGatedResources.
         """
-        rest = wanted.copy()
+        remainder = resources.copy()
         for task in self.tasks.values():
             if task.gated and not task.only_queue_gate:
-                rest.cpu = max(rest.cpu - task.request.cpu, 0.0)
-                rest.memory = max(rest.memory - task.request.memory, 0.0)
+                remainder.cpu = max(remainder.cpu - task.request.cpu, 0.0)
+                remainder.memory = max(remainder.memory - task.request.memory, 0.0)
                 for name, value in task.request.scalars.items():
-                    if name in rest.scalars:
-                        rest.scalars[name] = max(rest.scalars[name] - value, 0.0)
-        return rest
+                    if name in remainder.scalars:
+                        remainder.scalars[name] = max(remainder.scalars[name] - value, 0.0)
+        return remainder
 
     def lacking_role(
         self, statuses: Iterable[TaskStatus], *, best_effort_too: bool = False
@@ -255,7 +287,12 @@ class JobInfo:
         """
         if not self.role_min or self.min_available < self.role_total:
             return None
-        counts = Counter(t.role for status in statuses for t in self.by_status[status].values())
+        counts = Counter(
+            task.role for status in statuses for task in self.by_status[status].values()
+        )
         if best_effort_too:
             counts.update(task.role for task in self.pending() if task.best_effort)
-        return next((role for role, least in self.role_min.items() if counts[role] < least), None)
+        for role, minimum in self.role_min.items():
+            if counts[role] < minimum:
+                return role
+        return None

@@ -1,4 +1,8 @@
-"""The resource accounting of a node during one session.
+"""The resource accounting of a node during one Volcano session (scheduling cycle).
+
+It answers whether a task (a pod) fits a node. Volcano tells two kinds of free resources apart.
+`idle` resources are free now, so a task can be bound at once. `future_idle` also includes what
+terminating pods will free, which a task can reserve.
 
 Upstream: pkg/scheduler/api/node_info.go (v1.15).
 Differences: oversubscription is not modelled.
@@ -35,9 +39,13 @@ class NodeInfo:
         self.allocatable = Resources.of(view.node.status.allocatable)
         self.idle = self.allocatable.copy()
         self.used = Resources()
+        """The requests of all tasks on the node, except for pipelined ones."""
         self.releasing = Resources()
+        """The part of `used` that belongs to terminating or evicted pods."""
         self.pipelined = Resources()
+        """The requests of the tasks that wait for `releasing` resources."""
         self.tasks: dict[str, Task] = {}
+        """The node's tasks, by UID."""
 
     def __repr__(self) -> str:
         return f"Node({self.name})"
@@ -48,22 +56,23 @@ class NodeInfo:
 
     def add(self, task: Task) -> None:
         self.tasks[task.uid] = task
-        self._count(task, 1)
+        self._update_totals(task, 1)
 
     def remove(self, task: Task) -> None:
         del self.tasks[task.uid]
-        self._count(task, -1)
+        self._update_totals(task, -1)
 
-    def _count(self, task: Task, sign: int) -> None:
-        gain = Resources.add if sign > 0 else Resources.sub
-        lose = Resources.sub if sign > 0 else Resources.add
+    def _update_totals(self, task: Task, sign: int) -> None:
+        """Update the totals for a task that arrives (`sign` is 1) or leaves (`sign` is -1)."""
+        increase = Resources.add if sign > 0 else Resources.sub
+        decrease = Resources.sub if sign > 0 else Resources.add
         if task.status is TaskStatus.PIPELINED:
-            gain(self.pipelined, task.request)
+            increase(self.pipelined, task.request)
             return
         if task.status is TaskStatus.RELEASING:
-            gain(self.releasing, task.request)
-        lose(self.idle, task.request)
-        gain(self.used, task.request)
+            increase(self.releasing, task.request)
+        decrease(self.idle, task.request)
+        increase(self.used, task.request)
 
     @property
     def future_idle(self) -> Resources:
@@ -87,16 +96,17 @@ class NodeInfo:
 
         The request is compared with `future_idle`, so resources of terminating pods count as free.
         """
+        # This runs for every task and node, so it avoids the copy that `future_idle` makes.
         idle = self.idle
-        leaving = self.releasing
-        coming = self.pipelined
-        found = []
-        if request.cpu >= idle.cpu + leaving.cpu - coming.cpu + TOLERANCE:
-            found.append("cpu")
-        if request.memory >= idle.memory + leaving.memory - coming.memory + TOLERANCE:
-            found.append("memory")
+        releasing = self.releasing
+        pipelined = self.pipelined
+        lacking = []
+        if request.cpu >= idle.cpu + releasing.cpu - pipelined.cpu + TOLERANCE:
+            lacking.append("cpu")
+        if request.memory >= idle.memory + releasing.memory - pipelined.memory + TOLERANCE:
+            lacking.append("memory")
         for name, value in request.scalars.items():
-            free = idle.scalars.get(name, 0.0) + leaving.scalars.get(name, 0.0)
-            if value >= free - coming.scalars.get(name, 0.0) + TOLERANCE:
-                found.append(name)
-        return found
+            free = idle.scalars.get(name, 0.0) + releasing.scalars.get(name, 0.0)
+            if value >= free - pipelined.scalars.get(name, 0.0) + TOLERANCE:
+                lacking.append(name)
+        return lacking

@@ -1,4 +1,10 @@
-"""Conversion of a session's results into the Batch that the rest of kschedx reads."""
+"""Turn a finished Volcano session (scheduling cycle) into the `Batch` that reports are built from.
+
+A `Batch` has the state of every queue, PodGroup ("job") and pod ("task"). It also has what Volcano
+itself does not publish: a typed "cause" for each group or pod that does not start, such as a queue
+that has used up its share. A "pipelined" task has reserved room on a node, and waits for
+terminating pods to free it.
+"""
 
 from collections import Counter
 from collections.abc import Iterator
@@ -26,23 +32,33 @@ from kschedx.replay.schedulers.volcano.resources import Resources, unit_amount
 from kschedx.replay.schedulers.volcano.session import Session
 
 _PENDING = "Pending"
+"""The phase to report for a PodGroup whose status has none yet."""
 
 
 def queue_states(session: Session) -> dict[str, QueueState]:
     """Return the initial state of each queue. Call this before the session's actions run."""
     capacity = session.plugin("capacity")
     plugin = capacity or session.plugin("proportion")
+    # Only these two plugins keep accounts for the queues, and a configuration may have neither.
     accounts: dict[str, QueueAccount] = getattr(plugin, "accounts", {})
     return {
-        name: _queue_state(queue, accounts.get(name), session, lends=capacity is not None)
+        name: _queue_state(queue, accounts.get(name), session, may_borrow=capacity is not None)
         for name, queue in session.queues.items()
     }
 
 
 def _queue_state(
-    queue: Queue, account: QueueAccount | None, session: Session, *, lends: bool
+    queue: Queue, account: QueueAccount | None, session: Session, *, may_borrow: bool
 ) -> QueueState:
+    """Return the settings and the resource usage of one queue.
+
+    `account` is None if no plugin computes shares. `may_borrow` tells whether the queue may use
+    more than its deserved share.
+    """
     spec = queue.spec
+    capability = {
+        name: scheduler_amount(name, quantity) for name, quantity in spec.capability.items()
+    }
     state = QueueState(
         queue.name,
         weight=spec.weight,
@@ -50,27 +66,25 @@ def _queue_state(
         state=queue.status.state,
         reclaimable=spec.reclaimable,
         parent=spec.parent,
-        capability={
-            name: scheduler_amount(name, quantity) for name, quantity in spec.capability.items()
-        }
-        or None,
+        capability=capability or None,
         guarantee=Resources.of(spec.guarantee.resource).amounts(),
     )
     if account is None:
-        held = Resources()
-        asked = Resources()
+        allocated = Resources()
+        requested = Resources()
         for job in session.jobs.values():
             if job.queue == queue.name:
-                held.add(job.allocated)
-                asked.add(job.allocated)
+                allocated.add(job.allocated)
+                requested.add(job.allocated)
                 for task in job.pending():
-                    asked.add(task.request)
-        return replace(state, allocated=held.amounts(), request=asked.amounts())
+                    requested.add(task.request)
+        return replace(state, allocated=allocated.amounts(), request=requested.amounts())
+    limit = account.at_most if may_borrow else account.deserved
     return replace(
         state,
         at_most=account.at_most.amounts(),
         deserved=account.deserved.amounts(),
-        limit=(account.at_most if lends else account.deserved).amounts(),
+        limit=limit.amounts(),
         allocated=account.allocated.amounts(),
         request=account.request.amounts(),
         inqueue=account.inqueue.amounts(),
@@ -83,8 +97,9 @@ def batch_of(session: Session, closing: Closing, queues: dict[str, QueueState]) 
 
     `queues` holds the state of each queue before the session, as returned by `queue_states`.
     """
-    groups = {job.key: _group(job, session, closing) for job in session.jobs.values()}
+    groups = {job.key: _group_result(job, session, closing) for job in session.jobs.values()}
     queues_read = session.cluster.snapshot.read(Queue)
+    # Volcano silently ignores a PodGroup whose queue does not exist. The Batch says so instead.
     for key, group in session.ignored.items():
         missing: Cause = QueueMissing(group.spec.queue)
         if not queues_read:
@@ -93,18 +108,18 @@ def batch_of(session: Session, closing: Closing, queues: dict[str, QueueState]) 
         groups[key] = Group(
             key,
             group.spec.queue,
-            0,
-            group.spec.min_member,
-            None,
-            phase,
-            phase,
+            priority=0,
+            min_member=group.spec.min_member,
+            min_resources=None,
+            phase_before=phase,
+            phase=phase,
             not_admitted=(missing,),
         )
     phases: dict[str, Counter[str]] = {name: Counter() for name in queues}
     for pod_group in groups.values():
         if pod_group.queue in phases:
             phases[pod_group.queue][pod_group.phase] += 1
-    by_groups = tuple(_unmodelled_features(session))
+    unmodelled_features = tuple(_unmodelled_features(session))
     return Batch(
         queues={name: replace(queue, phases=dict(phases[name])) for name, queue in queues.items()},
         groups=groups,
@@ -114,14 +129,15 @@ def batch_of(session: Session, closing: Closing, queues: dict[str, QueueState]) 
             for task, reason, for_task in session.evictions
         ),
         by_chance=session.by_chance,
-        not_modelled=(*session.configuration.not_modelled, *by_groups),
-        may_refuse=(*session.configuration.may_refuse, *by_groups),
+        not_modelled=(*session.configuration.not_modelled, *unmodelled_features),
+        may_refuse=(*session.configuration.may_refuse, *unmodelled_features),
         may_evict=session.configuration.gang_evictions,
         assumed=session.configuration.assumed,
     )
 
 
 def _unmodelled_features(session: Session) -> Iterator[str]:
+    """Yield the features that the cluster's PodGroups or queues use and kschedx does not model."""
     specs = [job.group.spec for job in session.jobs.values()]
     if any(spec.network_topology is not None for spec in specs):
         yield "network topologies (HyperNodes)"
@@ -131,15 +147,16 @@ def _unmodelled_features(session: Session) -> Iterator[str]:
         yield "queues below other queues"
 
 
-def _group(job: JobInfo, session: Session, closing: Closing) -> Group:
-    refused = session.refused.get(job.key)
+def _group_result(job: JobInfo, session: Session, closing: Closing) -> Group:
+    """Return a PodGroup's state after the session, with the causes that keep it from starting."""
+    enqueue_refusal = session.refused.get(job.key)
     phase = closing.groups[job.key].phase
     waits: list[Cause] = []
-    if refused is None and phase not in ("Running", "Completed"):
+    if enqueue_refusal is None and phase not in ("Running", "Completed"):
         invalid = session.job_valid(job)
         if invalid is not None:
             waits.append(invalid)
-        elif job.pending() and job.queue in session.overused_queues and not _tried(job, session):
+        elif _was_skipped_with_its_queue(job, session):
             waits.append(QueueOverused(job.queue))
     return Group(
         job.key,
@@ -149,67 +166,79 @@ def _group(job: JobInfo, session: Session, closing: Closing) -> Group:
         None if job.min_resources is None else job.min_resources.amounts(),
         phase_before=job.group.status.phase or _PENDING,
         phase=phase,
-        members=tuple(_member(task, job, session) for task in job.tasks.values()),
-        not_admitted=(refused,) if refused is not None else (),
+        members=tuple(_member_result(task, job, session) for task in job.tasks.values()),
+        not_admitted=(enqueue_refusal,) if enqueue_refusal is not None else (),
         waits=tuple(waits),
         message=closing.messages[job.key],
     )
 
 
-def _tried(job: JobInfo, session: Session) -> bool:
-    """Return whether the allocate action has tried any of the job's tasks."""
-    return bool(session.fit_errors.get(job.key)) or any(
+def _was_skipped_with_its_queue(job: JobInfo, session: Session) -> bool:
+    """Return whether the job's pending tasks were never tried, because its queue is overused."""
+    if not job.pending() or job.queue not in session.overused_queues:
+        return False
+    was_tried = bool(session.fit_errors.get(job.key)) or any(
         uid in session.held_back or task.last is not None for uid, task in job.tasks.items()
     )
+    return not was_tried
 
 
-def _member(task: Task, job: JobInfo, session: Session) -> GroupMember:
+def _member_result(task: Task, job: JobInfo, session: Session) -> GroupMember:
+    """Return the state of one pod of a PodGroup after the session."""
     status = task.status
     node = task.node
-    if status is TaskStatus.PENDING and task.last is not None:  # planned, but its gang cannot start
+    if status is TaskStatus.PENDING and task.last is not None:
+        # The task had found a node, but that was undone because its gang cannot start.
         status = task.last.status
         node = task.last.node
     errors = session.fit_errors.get(job.key, {}).get(task.uid)
-    if task.status is TaskStatus.PIPELINED and not _gets_room(task, job, session):
+    if task.status is TaskStatus.PIPELINED and not _will_get_room(task, job, session):
         status = TaskStatus.PENDING
         node = ""
     return GroupMember(
         task.key,
         status.value,
         node,
-        session.ties.get(task.uid, ()),
-        tuple(_causes(task, status, job, session)),
-        errors.traces if errors is not None else {},
+        alternatives=session.ties.get(task.uid, ()),
+        causes=tuple(_why_not_started(task, status, job, session)),
+        traces=errors.traces if errors is not None else {},
     )
 
 
-def _gets_room(task: Task, job: JobInfo, session: Session) -> bool:
-    """Return whether a pipelined task waits for pods that really leave.
+def _will_get_room(task: Task, job: JobInfo, session: Session) -> bool:
+    """Return whether a pipelined task waits for pods that really leave its node.
 
-    After preempt has undone an eviction, its filters overlook that pod. It then pipelines a task
-    beside a pod that the task must avoid, in every session, and never evicts or binds.
+    A quirk of Volcano can make a task wait forever. After the preempt action has undone a pod's
+    eviction, the filters no longer see that pod. The action may then pipeline a task beside a pod
+    that the task must avoid. This repeats in every session, and nothing is evicted or bound.
     """
-    if any(gone.node == task.node or (by and by.job is job) for gone, _, by in session.evictions):
-        return True
-    leaves = any(t.status is TaskStatus.RELEASING for t in session.nodes[task.node].tasks.values())
-    return leaves and task.uid not in session.fit_errors.get(job.key, ())
+    for victim, _, evictor in session.evictions:
+        if victim.node == task.node or (evictor is not None and evictor.job is job):
+            return True
+    node_tasks = session.nodes[task.node].tasks.values()
+    has_terminating_pod = any(other.status is TaskStatus.RELEASING for other in node_tasks)
+    return has_terminating_pod and task.uid not in session.fit_errors.get(job.key, ())
 
 
-def _causes(task: Task, status: TaskStatus, job: JobInfo, session: Session) -> Iterator[Cause]:
-    """Yield the reasons why an unbound task does not start, such as a scheduling gate.
+def _why_not_started(
+    task: Task, status: TaskStatus, job: JobInfo, session: Session
+) -> Iterator[Cause]:
+    """Yield the reason why an unbound task does not start, such as a scheduling gate.
 
-    Rejections by individual nodes are not included.
+    `status` is the status to report, which differs from `task.status` if, for example, the task's
+    placement was undone. Rejections by individual nodes are not included.
     """
-    if task.node and task.status in HOLDING and task.status is not TaskStatus.ALLOCATED:
+    is_bound = task.node and task.status in HOLDING and task.status is not TaskStatus.ALLOCATED
+    if is_bound:
         return
     if task.status in (TaskStatus.SUCCEEDED, TaskStatus.FAILED, TaskStatus.RELEASING):
         return
-    placed = sum(
+    placed_count = sum(
         member.status in HOLDING or member.status is TaskStatus.PIPELINED or member.last is not None
         for member in job.tasks.values()
     )
-    failed = [job.tasks[uid].key for uid in session.fit_errors.get(job.key, ())]
-    held = session.held_back.get(task.uid)
+    failed_pods = [job.tasks[uid].key for uid in session.fit_errors.get(job.key, ())]
+    queue_refusal = session.held_back.get(task.uid)
     if task.gated:
         yield SchedulingGated(tuple(gate.name for gate in task.view.pod.spec.scheduling_gates))
     elif job.not_enqueued:
@@ -217,22 +246,23 @@ def _causes(task: Task, status: TaskStatus, job: JobInfo, session: Session) -> I
     elif status is TaskStatus.PIPELINED:
         yield RoomNotFreeYet(task.node or (task.last.node if task.last is not None else ""))
     elif status is TaskStatus.ALLOCATED:
-        yield GroupIncomplete(job.key, placed, job.min_available)
-    elif held is not None:
-        yield _blame_full_cluster(held, session)
-    elif failed and task.key not in failed:
-        yield OtherMemberFailed(tuple(failed))
+        yield GroupIncomplete(job.key, placed_count, job.min_available)
+    elif queue_refusal is not None:
+        yield _blame_full_cluster(queue_refusal, session)
+    elif failed_pods and task.key not in failed_pods:
+        yield OtherMemberFailed(tuple(failed_pods))
 
 
 def _blame_full_cluster(cause: Cause, session: Session) -> Cause:
     """Blame the full cluster, not the queue, if a queue's share is already the whole cluster.
 
-    A BeyondDeserved cause ("the queue would exceed its share") becomes ClusterFull if that holds
-    for every lacking resource. Other causes are returned unchanged.
+    A BeyondDeserved cause ("the queue would exceed its share") becomes ClusterFull if the share is
+    the whole cluster for every lacking resource. Other causes are returned unchanged.
     """
-    if isinstance(cause, BeyondDeserved) and all(
-        each.limit >= unit_amount(each.resource, session.total.get(each.resource))
-        for each in cause.shortages
-    ):
-        return ClusterFull(cause.shortages)
-    return cause
+    if not isinstance(cause, BeyondDeserved):
+        return cause
+    for shortage in cause.shortages:
+        cluster_total = unit_amount(shortage.resource, session.total.get(shortage.resource))
+        if shortage.limit < cluster_total:
+            return cause
+    return ClusterFull(cause.shortages)

@@ -1,4 +1,9 @@
-"""Filtering of the nodes that a task fits, and selection of the best one.
+"""Find the nodes that a Volcano task (a pod) fits, and choose the best one.
+
+The actions allocate, backfill, preempt and reclaim all search for nodes this way, each with its own
+filter. A filter returns "verdicts", one for each plugin that rejects the node, and a `NodeTrace`
+holds those of one node. Tasks that the plugins cannot tell apart have the same "shape", which is
+the key under which their results are cached until a node's pods change.
 
 Upstream: pkg/scheduler/util/predicate_helper.go, scheduler_helper.go (v1.15).
 Differences: all nodes are checked. Of several best nodes the first wins, not a random one.
@@ -33,68 +38,86 @@ class NodeSearch:
 
     def __init__(self, session: Session, test: Test) -> None:
         self._session = session
-        self._test = test
-        self._known: dict[_Role | None, Mapping[str, NodeTrace]] = {}
+        self._filter = test
+        self._rejections_by_role: dict[_Role | None, Mapping[str, NodeTrace]] = {}
+        """The rejections so far, by role and then by node name."""
 
     def find_nodes(
         self, task: Task, nodes: Sequence[NodeInfo]
     ) -> tuple[list[NodeInfo], Mapping[str, NodeTrace]]:
         """Return the nodes that the task fits, and the rejections on the other nodes."""
         shape = self._session.shape("predicate", task)
+        # The cache evaluates all nodes of the cluster, which is not worth it for a single node.
         if shape is None or len(nodes) == 1:
-            known = self._known.get(_role_of(task), {})
-            traces = (self._rejection(task, node) for node in nodes if node.name not in known)
-            found = {trace.node: trace for trace in traces if trace is not None}
+            already_rejected = self._rejections_by_role.get(_role_of(task), {})
+            traces = (
+                self._rejection(task, node) for node in nodes if node.name not in already_rejected
+            )
+            rejections = {trace.node: trace for trace in traces if trace is not None}
         else:
             cached = self._cached_rejections(task, shape)
-            found = {name: cached[name] for name in self._session.nodes if name in cached}
-        rejected = self._remember(task, found)
-        return [node for node in nodes if node.name not in rejected], rejected
+            # The cache has no fixed order, so restore that of the cluster's nodes.
+            rejections = {name: cached[name] for name in self._session.nodes if name in cached}
+        all_rejections = self._merge_with_role(task, rejections)
+        return [node for node in nodes if node.name not in all_rejections], all_rejections
 
     def best_idle_node(self, task: Task) -> NodeInfo | None:
         """Return the best node whose idle resources fit the task, scoring only changed nodes.
 
-        The result is that of `find_nodes`, `nodes_with_idle_resources` and `best_node`. Returns
-        None if there is no such node, or if a node's results depend on other nodes.
+        This is a faster way to the result of calling `find_nodes`, `nodes_with_idle_resources` and
+        `best_node` in turn. Returns None if there is no such node, or if the shortcut does not
+        apply because a node's results depend on other nodes.
         """
         session = self._session
-        filtering = session.shape("predicate", task)
-        scoring = session.shape("node_order", task)
-        uniform = None if filtering is None or scoring is None else session.uniform_score(task)
-        if uniform is None:
+        filter_shape = session.shape("predicate", task)
+        score_shape = session.shape("node_order", task)
+        if filter_shape is None or score_shape is None:
             return None
-        rejections = self._cached_rejections(task, filtering)
+        uniform_score = session.uniform_score(task)
+        if uniform_score is None:
+            return None
+        rejections = self._cached_rejections(task, filter_shape)
 
         def score(node: NodeInfo) -> float | None:
-            fits = node.name not in rejections and task.request.within(node.idle)
-            return session.node_score(task, node) + uniform if fits else None
+            if node.name in rejections or not task.request.within(node.idle):
+                return None
+            return session.node_score(task, node) + uniform_score
 
-        groups = session.cache.by_score((self._test, filtering, scoring, uniform), score)
-        known = self._known.get(_role_of(task), {})
-        for highest in sorted(groups, reverse=True):
-            top = [name for name in groups[highest] if name not in known]
-            if top:
-                self._remember(task, rejections)
-                return _first_of(session, task, sorted(top, key=session.positions.__getitem__))
+        cache_key = (self._filter, filter_shape, score_shape, uniform_score)
+        nodes_by_score = session.cache.by_score(cache_key, score)
+        already_rejected = self._rejections_by_role.get(_role_of(task), {})
+        for highest in sorted(nodes_by_score, reverse=True):
+            best_names = [name for name in nodes_by_score[highest] if name not in already_rejected]
+            if best_names:
+                self._merge_with_role(task, rejections)
+                in_cluster_order = sorted(best_names, key=session.positions.__getitem__)
+                return _break_tie(session, task, in_cluster_order)
         return None
 
     def _rejection(self, task: Task, node: NodeInfo) -> NodeTrace | None:
-        verdicts = self._test(self._session, task, node)
+        """Run the filter on one node. Return its rejections, or None if the task fits."""
+        verdicts = self._filter(self._session, task, node)
         return NodeTrace(node.name, verdicts) if verdicts else None
 
     def _cached_rejections(self, task: Task, shape: Hashable) -> Mapping[str, NodeTrace]:
-        return self._session.cache.of_each_node((self._test, shape), partial(self._rejection, task))
+        """Return the rejections on all nodes by node name, filtering only the changed nodes."""
+        return self._session.cache.of_each_node(
+            (self._filter, shape), partial(self._rejection, task)
+        )
 
-    def _remember(self, task: Task, found: Mapping[str, NodeTrace]) -> Mapping[str, NodeTrace]:
+    def _merge_with_role(
+        self, task: Task, rejections: Mapping[str, NodeTrace]
+    ) -> Mapping[str, NodeTrace]:
         """Add the rejections to those of the task's role, and return them all."""
         role = _role_of(task)
-        rejected = {**found, **self._known.get(role, {})}
+        all_rejections = {**rejections, **self._rejections_by_role.get(role, {})}
         if role is not None:
-            self._known[role] = rejected
-        return rejected
+            self._rejections_by_role[role] = all_rejections
+        return all_rejections
 
 
 def _role_of(task: Task) -> _Role | None:
+    """Return the key under which the task shares rejections; None if it has no role."""
     return (task.job.key, task.role) if task.role and task.job is not None else None
 
 
@@ -106,11 +129,13 @@ def filter_with_resources(session: Session, task: Task, node: NodeInfo) -> tuple
     lacking = node.lacks(task.request)
     if not lacking:
         return session.predicate(task, node)
-    name = lacking[0]
+    name = lacking[0]  # Volcano reports only the first resource that is lacking
     total = unit_amount(name, node.allocatable.get(name))
     free = unit_amount(name, node.future_idle.get(name))
-    asked = unit_amount(name, task.request.get(name))
-    return (PluginResult("allocate", (InsufficientResource(name, asked, total - free, total),)),)
+    requested = unit_amount(name, task.request.get(name))
+    return (
+        PluginResult("allocate", (InsufficientResource(name, requested, total - free, total),)),
+    )
 
 
 def filter_for_eviction(session: Session, task: Task, node: NodeInfo) -> tuple[PluginResult, ...]:
@@ -127,16 +152,17 @@ def nodes_with_idle_resources(
 ) -> list[NodeInfo]:
     """Return the nodes whose idle resources fit the task without waiting for pods to end."""
     request = task.request
-    question = nodes_with_idle_resources, request.key
-    fits = session.cache.of_each_node(question, lambda node: request.within(node.idle))
+    # The function itself is part of the key, to keep its results apart from those of others.
+    cache_key = nodes_with_idle_resources, request.key
+    fits = session.cache.of_each_node(cache_key, lambda node: request.within(node.idle))
     return [node for node in nodes if fits[node.name]]
 
 
 def fits_future_idle(session: Session, task: Task) -> Mapping[str, bool]:
     """Return, by node name, whether the task fits once terminating pods are gone."""
     request = task.request
-    question = fits_future_idle, request.key
-    return session.cache.of_each_node(question, lambda node: request.within(node.future_idle))
+    cache_key = fits_future_idle, request.key
+    return session.cache.of_each_node(cache_key, lambda node: request.within(node.future_idle))
 
 
 def unresolvable(verdicts: Iterable[PluginResult]) -> bool:
@@ -154,21 +180,24 @@ def best_node(session: Session, task: Task, nodes: Sequence[NodeInfo]) -> NodeIn
     except CycleError:
         return None
     highest = max(scores.values())
-    return _first_of(session, task, [name for name, score in scores.items() if score == highest])
+    return _break_tie(session, task, [name for name, score in scores.items() if score == highest])
 
 
-def _first_of(session: Session, task: Task, top: Sequence[str]) -> NodeInfo:
-    """Return the first of the nodes with the best score, and record whether there is a tie."""
+def _break_tie(session: Session, task: Task, best_names: Sequence[str]) -> NodeInfo:
+    """Return the first of the nodes that tie for the best score, and record the tie, if any."""
     session.ties.pop(task.uid, None)
-    if len(top) > 1:
-        session.ties[task.uid] = tuple(top)
-    return session.nodes[top[0]]
+    if len(best_names) > 1:
+        session.ties[task.uid] = tuple(best_names)
+    return session.nodes[best_names[0]]
 
 
 def by_score(
     session: Session, task: Task, nodes: Sequence[NodeInfo], wanted: Callable[[NodeInfo], bool]
 ) -> list[NodeInfo]:
-    """Return the nodes for which `wanted` is true, the highest score for the task first."""
+    """Return the nodes for which `wanted` is true, the highest score for the task first.
+
+    The list is empty if scoring fails.
+    """
     try:
         scores = session.scores(task, nodes)
     except CycleError:

@@ -1,5 +1,11 @@
 """The base class of Volcano plugins, with the callbacks that they can register.
 
+Volcano's actions, such as allocate, leave every decision to plugins: which job (PodGroup) goes
+first, whether a task (pod) fits a node, which pods may be evicted. A plugin overrides only the
+callbacks that it has an opinion on, and the others are never called. `Session` combines the
+answers. A "cause" is a typed reason for a refusal, and a "verdict" is a plugin's name with its
+causes.
+
 Upstream: pkg/scheduler/framework/interface.go, session_plugins.go, api/types.go (v1.15).
 Differences: a plugin registers a callback by defining the method of that name. A rejection is
 reported as a cause object.
@@ -23,11 +29,12 @@ class VolcanoPlugin:
     name: ClassVar[str]
 
     def __init__(self, arguments: Arguments, world: SessionState) -> None:
-        """Compute what the callbacks need. Upstream: OnSessionOpen."""
+        """Compute what the callbacks need. `world` is the session. Upstream: OnSessionOpen."""
         self.arguments = arguments
         self.world = world
 
-    # Order: below 0 if the left one comes first, above 0 if the right one does.
+    # Order. These return a negative number if `left` comes first, a positive number if `right`
+    # comes first, and 0 to leave the decision to the next plugin.
 
     def task_order(self, left: Task, right: Task) -> float:
         raise NotImplementedError
@@ -81,10 +88,11 @@ class VolcanoPlugin:
         raise NotImplementedError
 
     def preemptive(self, queue: Queue, task: Task) -> Cause | None:
-        """Return why the queue may not evict other queues' pods to make room for the task."""
+        """Return why the queue may not evict other queues' pods for the task, or None if it may."""
         raise NotImplementedError
 
-    # Victims: those of the candidates that may be evicted; None abstains.
+    # Victims. These return the candidates that may be evicted, or None to abstain. `preemptable` is
+    # for evictions within a queue, and `reclaimable` is for evictions from other queues.
 
     def preemptable(self, preemptor: Task, candidates: Sequence[Task]) -> list[Task] | None:
         raise NotImplementedError
@@ -165,7 +173,7 @@ SWITCHES: Final[Mapping[str, Switch | None]] = {
     "allocated": None,
     "deallocated": None,
 }
-"""The option that enables each plugin callback; None for one that is always enabled."""
+"""The switch in a plugin's configuration that enables each callback; None if it is always on."""
 
 
 def registers(plugin: VolcanoPlugin, callback: str) -> bool:

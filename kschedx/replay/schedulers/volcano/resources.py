@@ -1,5 +1,10 @@
 """Resource amounts, added and compared the way Volcano does.
 
+Volcano computes in floats, with a small tolerance, and has its own rules for a resource that only
+one side of a comparison lists. Whether a pod fits a node or a queue can depend on these details, so
+they are copied here. "Scalars" are all resources other than cpu and memory, such as GPUs and the
+number of pods.
+
 Upstream: pkg/scheduler/api/resource_info.go (v1.15).
 Differences: none.
 """
@@ -55,17 +60,17 @@ class Resources:
     @classmethod
     def of(cls, quantities: Mapping[str, Quantity]) -> Resources:
         """Build Resources from a Kubernetes resource list, such as a node's `allocatable`."""
-        found = cls()
+        resources = cls()
         for name, quantity in quantities.items():
             if name == CPU:
-                found.cpu = float(to_milli(quantity))
+                resources.cpu = float(to_milli(quantity))
             elif name == MEMORY:
-                found.memory = float(to_whole_units(quantity))
+                resources.memory = float(to_whole_units(quantity))
             elif name == PODS:
-                found.scalars[PODS] = float(to_whole_units(quantity))
+                resources.scalars[PODS] = float(to_whole_units(quantity))
             elif is_tracked(name):
-                found.scalars[name] = float(to_milli(quantity))
-        return found
+                resources.scalars[name] = float(to_milli(quantity))
+        return resources
 
     @classmethod
     def of_request(cls, thousandths: Amounts) -> Resources:
@@ -74,7 +79,7 @@ class Resources:
         The input amounts are in thousandths of a unit, such as millicores.
         """
         scalars = {name: float(value) for name, value in thousandths.items() if is_tracked(name)}
-        memory = -(-thousandths.get(MEMORY, 0) // 1000)
+        memory = -(-thousandths.get(MEMORY, 0) // 1000)  # whole bytes, rounded up
         return cls(float(thousandths.get(CPU, 0)), float(memory), {PODS: 1.0, **scalars})
 
     def __repr__(self) -> str:
@@ -89,7 +94,9 @@ class Resources:
     def get(self, name: str) -> float:
         if name == CPU:
             return self.cpu
-        return self.memory if name == MEMORY else self.scalars.get(name, 0.0)
+        if name == MEMORY:
+            return self.memory
+        return self.scalars.get(name, 0.0)
 
     def add(self, other: Resources) -> None:
         self.cpu += other.cpu
@@ -103,7 +110,7 @@ class Resources:
         self.cpu -= other.cpu
         self.memory -= other.memory
         scalars = self.scalars
-        if scalars:
+        if scalars:  # as upstream, an object without any scalars ignores those of `other`
             for name, value in other.scalars.items():
                 scalars[name] = scalars.get(name, 0.0) - value
 
@@ -113,9 +120,9 @@ class Resources:
         return total
 
     def minus(self, other: Resources) -> Resources:
-        rest = self.copy()
-        rest.sub(other)
-        return rest
+        remainder = self.copy()
+        remainder.sub(other)
+        return remainder
 
     def times(self, factor: float) -> Resources:
         scalars = {name: value * factor for name, value in self.scalars.items()}
@@ -130,14 +137,18 @@ class Resources:
         )
 
     def without_zeros(self) -> Resources:
-        return Resources(self.cpu, self.memory, {n: v for n, v in self.scalars.items() if v})
+        """Return a copy without the scalars whose amount is 0."""
+        scalars = {name: value for name, value in self.scalars.items() if value}
+        return Resources(self.cpu, self.memory, scalars)
 
     def within(self, other: Resources) -> bool:
         """Return whether no amount exceeds that in `other`. A missing resource counts as 0."""
         if not (self.cpu < other.cpu + TOLERANCE and self.memory < other.memory + TOLERANCE):
             return False
-        have = other.scalars
-        return all(value < have.get(name, 0.0) + TOLERANCE for name, value in self.scalars.items())
+        limits = other.scalars
+        return all(
+            value < limits.get(name, 0.0) + TOLERANCE for name, value in self.scalars.items()
+        )
 
     def lacking(self, limit: Resources, request: Resources) -> list[str]:
         """Return the names of the resources in which this object exceeds `limit`.
@@ -145,13 +156,15 @@ class Resources:
         Only resources that `request` asks for are compared, and the pod count is ignored.
         Upstream: LessEqualWithDimensionAndResourcesName.
         """
-        found = []
-        for name, asked in request.items():
-            if asked <= 0 or name == PODS or (name not in (CPU, MEMORY) and not self.scalars):
+        exceeded = []
+        for name, requested in request.items():
+            if requested <= 0 or name == PODS:
                 continue
+            if name not in (CPU, MEMORY) and not self.scalars:
+                continue  # upstream compares scalars only if this object has some
             if self.get(name) > limit.get(name):
-                found.append(name)
-        return found
+                exceeded.append(name)
+        return exceeded
 
     def cap_at(self, limit: Resources, *, missing_is_zero: bool) -> None:
         """Lower each amount so that it does not exceed the amount in `limit`, in place.
@@ -171,6 +184,7 @@ class Resources:
                 self.scalars.setdefault(name, 0.0)
 
     def raise_to(self, other: Resources) -> None:
+        """Raise each amount to at least the amount in `other`, in place."""
         self.cpu = max(self.cpu, other.cpu)
         self.memory = max(self.memory, other.memory)
         for name, value in other.scalars.items():
@@ -178,14 +192,17 @@ class Resources:
 
     @property
     def key(self) -> tuple[tuple[str, float], ...]:
+        """The amounts in a hashable form, for use in cache keys."""
         return tuple(self.items())
 
     @property
     def names(self) -> list[str]:
+        """The names of the resources that have a positive amount."""
         return [name for name, value in self.items() if value >= TOLERANCE]
 
     @property
     def empty(self) -> bool:
+        """Whether no resource has a positive amount. The number of pods is ignored."""
         return not any(value >= TOLERANCE for name, value in self.items() if name != PODS)
 
     def same(self, other: Resources) -> bool:
@@ -195,13 +212,16 @@ class Resources:
         )
 
     def amounts(self) -> dict[str, int]:
-        """Return the amounts in kschedx's units: cpu in millicores, the rest in whole units."""
-        known = {
+        """Return the amounts in kschedx's units: cpu in millicores, the rest in whole units.
+
+        Infinite amounts are left out, and so are scalars whose amount is 0.
+        """
+        finite = {
             name: unit_amount(name, value)
             for name, value in self.items()
             if abs(value) != float("inf")
         }
-        return {name: value for name, value in known.items() if value or name in (CPU, MEMORY)}
+        return {name: value for name, value in finite.items() if value or name in (CPU, MEMORY)}
 
 
 def unit_amount(name: str, value: float) -> int:
@@ -214,18 +234,17 @@ def unit_amount(name: str, value: float) -> int:
     return round(value) // 1000
 
 
-def share(part: float, whole_amount: float) -> float:
-    """Return `part / whole_amount`."""
-    if whole_amount == 0:
+def share(part: float, total: float) -> float:
+    """Return `part / total`. If the total is 0, any part other than 0 counts as all of it."""
+    if total == 0:
         return 0.0 if part == 0 else 1.0
-    return part / whole_amount
+    return part / total
 
 
-def largest_share(taken: Resources, of: Resources, names: Iterable[str] | None = None) -> float:
+def largest_share(used: Resources, total: Resources, names: Iterable[str] | None = None) -> float:
     """Return the dominant share: the largest fraction of any one resource that is in use.
 
-    `taken` holds the used amounts, and `of` holds the totals. If `names` is given, only these
-    resources are compared.
+    If `names` is given, only these resources are compared. Otherwise, all that `total` has are.
     """
-    shares = [share(taken.get(name), of.get(name)) for name in (names or of.names)]
+    shares = [share(used.get(name), total.get(name)) for name in (names or total.names)]
     return max(shares, default=0.0)

@@ -1,5 +1,10 @@
 """The Volcano scheduler, which decides about all queues, PodGroups and pods in one session.
 
+A session is one scheduling cycle, in which Volcano runs its configured actions, such as enqueue and
+allocate. Whether a pod starts depends on its PodGroup and on the other queues, so even a question
+about one pod runs a whole session. The result is a `Batch` for the cluster, from which an
+`Attempt`, the result for one pod, is derived.
+
 Upstream: pkg/scheduler/scheduler.go runOnce (v1.15).
 Differences: gangpreempt and gangreclaim are not modelled.
 """
@@ -43,7 +48,11 @@ ACTIONS: Final[dict[str, Callable[[Session], None]]] = {
     "preempt": preempt,
     "reclaim": reclaim,
 }
-"""The actions with an effect. Only plugins that are not replayed give shuffle pods to evict."""
+"""The actions that are modelled, by name.
+
+The action shuffle is not needed. It evicts only pods that are chosen by plugins which kschedx does
+not model.
+"""
 
 
 def run(session: Session) -> Closing:
@@ -56,6 +65,8 @@ def run(session: Session) -> Closing:
 
 
 class _SessionResult(Record):
+    """The results of a session, with the cluster that it ran on."""
+
     cluster: ClusterView
     closing: Closing
     batch: Batch
@@ -73,17 +84,18 @@ class VolcanoScheduler(Scheduler):
         self.accounting = Accounting.of(KUBERNETES)
         self.configuration = configuration
         self.configured_texts = configuration.texts
-        self._last: _SessionResult | None = None
+        self._last_result: _SessionResult | None = None
 
-    def _decide(
+    def _run_session(
         self, cluster: ClusterView, on_progress: OnProgress = no_progress
     ) -> _SessionResult:
-        if self._last is None or self._last.cluster is not cluster:
+        """Run a session, or return the cached result if the last one ran on this same cluster."""
+        if self._last_result is None or self._last_result.cluster is not cluster:
             session = Session(cluster, self.configuration, on_progress)
             queues = queue_states(session)
             closing = run(session)
-            self._last = _SessionResult(cluster, closing, batch_of(session, closing, queues))
-        return self._last
+            self._last_result = _SessionResult(cluster, closing, batch_of(session, closing, queues))
+        return self._last_result
 
     def batch(self, cluster: ClusterView, on_progress: OnProgress = no_progress) -> Batch:
         """Run a session and return its results.
@@ -91,13 +103,14 @@ class VolcanoScheduler(Scheduler):
         Raises KschedxError if Volcano itself would fail.
         """
         try:
-            return self._decide(cluster, on_progress).batch
+            return self._run_session(cluster, on_progress).batch
         except CycleError as error:
             raise KschedxError(
                 "scheduler-fails", f"{self.name} itself fails in this cluster: {error}"
             ) from error
 
     def victims(self, group: str, cluster: ClusterView) -> tuple[BatchVictim, ...]:
+        """Return the pods whose eviction could help the PodGroup with the key `group`."""
         session = Session(cluster, self.configuration)
         job = session.jobs.get(group)
         return () if job is None else tuple(victims_for(session, job))
@@ -115,52 +128,62 @@ class VolcanoScheduler(Scheduler):
         Returns the scheduling result of each of these pods, by pod key.
         """
         for pod in pods:
-            known = cluster.waiting.get(pod.key)
-            if known is None or known.pod is not pod.pod:
+            # Leave the cluster object as it is if possible, because the cache depends on that.
+            existing = cluster.waiting.get(pod.key)
+            if existing is None or existing.pod is not pod.pod:
                 cluster = cluster.with_waiting(pod)
         try:
-            decided = self._decide(cluster)
+            result = self._run_session(cluster)
         except CycleError as error:
-            nodes = len(cluster.nodes)
+            node_count = len(cluster.nodes)
             return {
-                pod.key: Attempt(pod, self.name, node_count=nodes, error=str(error)) for pod in pods
+                pod.key: Attempt(pod, self.name, node_count=node_count, error=str(error))
+                for pod in pods
             }
-        members = {m.pod: m for group in decided.batch.groups.values() for m in group.members}
-        return {pod.key: self._attempt(pod, members.get(pod.key), decided) for pod in pods}
+        groups = result.batch.groups.values()
+        members = {member.pod: member for group in groups for member in group.members}
+        return {pod.key: self._attempt(pod, members.get(pod.key), result) for pod in pods}
 
-    def _attempt(
-        self, pod: PodView, member: GroupMember | None, decided: _SessionResult
-    ) -> Attempt:
+    def _attempt(self, pod: PodView, member: GroupMember | None, result: _SessionResult) -> Attempt:
+        """Derive the result for one pod from that of the whole session.
+
+        `member` is the pod's entry in its PodGroup, or None if the session has no such entry.
+        """
         attempt = Attempt(
             pod,
             self.name,
             self.retry,
-            held=self.hold_verdict(pod, decided.cluster),
-            node_count=len(decided.cluster.nodes),
-            batch=decided.batch,
-            not_modelled=decided.batch.not_modelled,
-            may_reject=decided.batch.may_refuse,
+            held=self.hold_verdict(pod, result.cluster),
+            node_count=len(result.cluster.nodes),
+            batch=result.batch,
+            not_modelled=result.batch.not_modelled,
+            may_reject=result.batch.may_refuse,
         )
         if attempt.held is not None:
             return attempt
-        group = decided.batch.groups.get(group_of(pod))
+        group = result.batch.groups.get(group_of(pod))
         if member is None or group is None:
-            ignored = group.not_admitted[:1] if group is not None else ()
-            missing = _without_group(pod, decided.cluster.snapshot)
-            return replace(attempt, prefilter=PluginResult("", ignored or (missing,)))
-        node = decided.batch.binds.get(pod.key)
+            # Volcano has ignored the pod, because its PodGroup or that group's queue is missing.
+            queue_causes = group.not_admitted[:1] if group is not None else ()
+            group_cause = _missing_group_cause(pod, result.cluster.snapshot)
+            return replace(attempt, prefilter=PluginResult("", queue_causes or (group_cause,)))
+        node = result.batch.binds.get(pod.key)
         if node is not None:
+            # If several nodes tie for the best score, the real scheduler may take any of them.
             return replace(attempt, winners=tuple(sorted(member.alternatives)) or (node,))
-        report = decided.closing.pods.get(pod.key)
+        condition = result.closing.pods.get(pod.key)
         causes: tuple[Cause, ...] = (*group.not_admitted, *group.waits, *member.causes)
+        # If there are no rejections by single nodes, the first cause stands for all nodes.
+        rejection = PluginResult("", causes[:1]) if causes and not member.traces else None
         return replace(
             attempt,
-            prefilter=PluginResult("", causes[:1]) if causes and not member.traces else None,
+            prefilter=rejection,
             traces=member.traces,
-            message=report.message if report is not None else group.message,
+            message=condition.message if condition is not None else group.message,
         )
 
     def hold_verdict(self, pod: PodView, cluster: ClusterView) -> PluginResult | None:
+        """Return why the pod is not tried (another schedulerName or a gate); None if it is."""
         if not self.serves(pod):
             name = pod.pod.spec.scheduler_name
             return PluginResult("", (SchedulerNotServed(name, self.scheduler_names),))
@@ -171,7 +194,8 @@ class VolcanoScheduler(Scheduler):
         return self.configuration.not_modelled
 
 
-def _without_group(pod: PodView, snapshot: Snapshot) -> Cause:
+def _missing_group_cause(pod: PodView, snapshot: Snapshot) -> Cause:
+    """Return the cause for a pod whose PodGroup is not in the snapshot, or that names none."""
     key = group_of(pod)
     if key and not snapshot.read(PodGroup, pod.namespace):
         return SnapshotLacks.named("PodGroup", key)

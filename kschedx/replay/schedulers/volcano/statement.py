@@ -1,6 +1,8 @@
 """Statements, which are Volcano's transactions of placements and evictions.
 
-Each step changes the scheduling session immediately. All steps can be undone together.
+The pods ("tasks") of a PodGroup must start together or not at all. An action therefore places them
+one by one in a `Statement`. Each step changes the scheduling session immediately, so that the next
+pod sees the room that is left. At the end, the action commits all steps, or discards them all.
 
 Upstream: pkg/scheduler/framework/statement.go (v1.15).
 Differences: binding and evicting never fail.
@@ -8,9 +10,23 @@ Differences: binding and evicting never fail.
 
 from __future__ import annotations
 
+from typing import NamedTuple
+
 from kschedx.replay.schedulers.volcano.jobs import JobInfo, Task, TaskStatus, TransactionContext
 from kschedx.replay.schedulers.volcano.nodes import NodeInfo
 from kschedx.replay.schedulers.volcano.session import Session
+
+
+class _Step(NamedTuple):
+    """One placement or eviction in a Statement."""
+
+    status: TaskStatus
+    """The task's new status: ALLOCATED or PIPELINED for a placement, RELEASING for an eviction."""
+    task: Task
+    reason: str = ""
+    """For an eviction, the name of the action that evicts."""
+    for_task: Task | None = None
+    """For an eviction, the task that it makes room for."""
 
 
 def set_status(session: Session, task: Task, status: TaskStatus, node: str | None = None) -> None:
@@ -18,20 +34,22 @@ def set_status(session: Session, task: Task, status: TaskStatus, node: str | Non
 
     If `node` is "", the task is removed from its current node.
     """
-    old = session.nodes.get(task.node)
-    if old is not None:
-        old.remove(task)
-        session.cache.invalidate(old)
+    # A node's totals depend on the status of its tasks. So the task is taken off its node and put
+    # back even if only its status changes.
+    old_node = session.nodes.get(task.node)
+    if old_node is not None:
+        old_node.remove(task)
+        session.cache.invalidate(old_node)
     if task.job is not None:
         task.job.update(task, status)
     else:
         task.status = status
     if node is not None:
         task.node = node
-    new = session.nodes.get(task.node)
-    if new is not None:
-        new.add(task)
-        session.cache.invalidate(new)
+    new_node = session.nodes.get(task.node)
+    if new_node is not None:
+        new_node.add(task)
+        session.cache.invalidate(new_node)
 
 
 def release(session: Session, task: Task) -> None:
@@ -52,13 +70,13 @@ class Statement:
 
     def __init__(self, session: Session) -> None:
         self.session = session
-        self._steps: list[tuple[TaskStatus, Task, str, Task | None]] = []
-        """Each step as (new status, task, reason of an eviction, task that it is for)."""
+        self._steps: list[_Step] = []
 
     def evict(self, task: Task, reason: str, for_task: Task | None = None) -> None:
+        """Evict `task` to make room for `for_task`. `reason` is the name of the evicting action."""
         set_status(self.session, task, TaskStatus.RELEASING)
         self.session.notify_deallocated(task)
-        self._steps.append((TaskStatus.RELEASING, task, reason, for_task))
+        self._steps.append(_Step(TaskStatus.RELEASING, task, reason, for_task))
 
     def pipeline(self, task: Task, node: NodeInfo, *, evicted: bool) -> bool:
         """Reserve resources on the node for the task, to be used once terminating pods are gone.
@@ -76,22 +94,27 @@ class Statement:
         set_status(self.session, task, status, node.name)
         task.evicted = evicted
         if self.session.notify_allocated(task):
-            self._steps.append((status, task, "", None))
+            self._steps.append(_Step(status, task))
             return True
         release(self.session, task)
         return False
 
     def merge(self, other: Statement) -> None:
+        """Take over the steps of `other`, so that they are committed or discarded with these."""
         self._steps += other._steps
         other._steps = []
 
     def commit(self) -> None:
-        for step, task, reason, for_task in self._steps:
-            task.last = None
-            if step is TaskStatus.RELEASING:
-                self.session.evictions.append((task, reason, for_task))
-            elif step is TaskStatus.ALLOCATED:
-                bind(self.session, task)
+        """Make the steps final: record the evictions, and bind the allocated tasks.
+
+        A pipelined task is not bound. It keeps its reservation until the session ends.
+        """
+        for step in self._steps:
+            step.task.last = None
+            if step.status is TaskStatus.RELEASING:
+                self.session.evictions.append((step.task, step.reason, step.for_task))
+            elif step.status is TaskStatus.ALLOCATED:
+                bind(self.session, step.task)
         self._steps = []
 
     def commit_if_pipelined(self, job: JobInfo) -> None:
@@ -102,9 +125,13 @@ class Statement:
             self.discard()
 
     def discard(self) -> None:
-        for step, task, _, _ in reversed(self._steps):
+        """Undo all steps, the latest first."""
+        for step in reversed(self._steps):
+            task = step.task
+            # The pod's message can then say where the task would have been placed.
             task.last = TransactionContext(task.status, task.node, task.evicted)
-            if step is TaskStatus.RELEASING:
+            if step.status is TaskStatus.RELEASING:
+                # As upstream, the victim becomes Running even if it was only Bound before.
                 set_status(self.session, task, TaskStatus.RUNNING)
                 self.session.notify_allocated(task)
             else:

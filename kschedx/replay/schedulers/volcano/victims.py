@@ -1,7 +1,9 @@
-"""The search for pods that could be evicted to make room for a waiting PodGroup.
+"""Explain which pods Volcano could evict for a waiting PodGroup, and what protects the others.
 
-It follows the rules of Volcano's `preempt` and `reclaim` actions. Each pod that cannot be evicted
-is reported with the first rule that protects it.
+It answers "why does my high-priority job not preempt anything?". The search follows the rules of
+two actions: `preempt` evicts pods of the same queue, and `reclaim` evicts pods of other queues.
+Each pod that cannot be evicted is reported with the first rule that protects it. In Volcano's
+terms, a PodGroup is a "job" and a pod is a "task".
 """
 
 from collections.abc import Iterator, Sequence
@@ -22,6 +24,7 @@ from kschedx.replay.engine.causes.evictions import (
 from kschedx.replay.schedulers.volcano.actions import preempt, reclaim
 from kschedx.replay.schedulers.volcano.configuration import GANG
 from kschedx.replay.schedulers.volcano.jobs import EVICTABLE, JobInfo, Task
+from kschedx.replay.schedulers.volcano.nodes import NodeInfo
 from kschedx.replay.schedulers.volcano.placing import unresolvable
 from kschedx.replay.schedulers.volcano.plugin import SWITCHES, VolcanoPlugin, registers
 from kschedx.replay.schedulers.volcano.session import Session
@@ -38,52 +41,65 @@ def victims_for(session: Session, job: JobInfo) -> Iterator[BatchVictim]:
     )
     if task is None or session.pre_predicate(task) is not None:
         return
-    refused = session.preemptive(session.queues[job.queue], task) is not None
+    may_reclaim = session.preemptive(session.queues[job.queue], task) is None
     for node in session.nodes.values():
         if unresolvable(session.predicate(task, node)):
             continue
-        others = [
-            placed
-            for placed in node.tasks.values()
-            if placed.job is not None and placed.job is not job
-        ]
-        others = [placed for placed in others if placed.status in EVICTABLE]
-        for action, callback, pool in (
-            (preempt.REASON, "preemptable", [t for t in others if _queue(t) == job.queue]),
-            (reclaim.REASON, "reclaimable", [t for t in others if _queue(t) != job.queue]),
+        same_queue, other_queues = _tasks_of_other_jobs(node, job)
+        for action, callback, tasks in (
+            (preempt.REASON, "preemptable", same_queue),
+            (reclaim.REASON, "reclaimable", other_queues),
         ):
             if f"{GANG}{action}" in session.configuration.actions:
-                continue  # It is not replayed, so nothing is known of these pods.
-            candidates = [
-                candidate for candidate in pool if _may_evict(session, task, candidate, action)
-            ]
-            chosen = {victim.uid for victim in session.victims(callback, task, candidates)}
-            for held in pool:
+                # gangpreempt and gangreclaim are not modelled, so these pods' fate is unknown.
+                continue
+            candidates = [other for other in tasks if _may_evict(session, task, other, action)]
+            evictable_uids = {other.uid for other in session.victims(callback, task, candidates)}
+            for victim in tasks:
                 causes: tuple[Cause, ...] = ()
                 if action not in session.configuration.actions:
                     causes = (ActionNotConfigured(action),)
-                elif action == reclaim.REASON and refused and held in candidates:
+                elif action == reclaim.REASON and not may_reclaim and victim in candidates:
                     causes = (NoRoomForQueue(job.queue),)
-                elif held.uid not in chosen:
-                    causes = (_protection(session, task, held, action, candidates),)
-                assert held.job is not None
-                yield BatchVictim(held.key, node.name, held.job.key, held.job.queue, action, causes)
+                elif victim.uid not in evictable_uids:
+                    causes = (_why_protected(session, task, victim, action, candidates),)
+                assert victim.job is not None
+                yield BatchVictim(
+                    victim.key, node.name, victim.job.key, victim.job.queue, action, causes
+                )
 
 
-def _queue(task: Task) -> str:
-    return task.job.queue if task.job is not None else ""
+def _tasks_of_other_jobs(node: NodeInfo, job: JobInfo) -> tuple[list[Task], list[Task]]:
+    """Return the node's bound or running tasks of other jobs, split by their queue.
+
+    The first list has the tasks in the queue of `job`, and the second has those in other queues.
+    """
+    same_queue: list[Task] = []
+    other_queues: list[Task] = []
+    for task in node.tasks.values():
+        if task.job is None or task.job is job or task.status not in EVICTABLE:
+            continue
+        if task.job.queue == job.queue:
+            same_queue.append(task)
+        else:
+            other_queues.append(task)
+    return same_queue, other_queues
 
 
 def _may_evict(session: Session, task: Task, victim: Task, action: str) -> bool:
+    """Return whether the victim passes the action's own checks, before any plugin is asked."""
     if action == preempt.REASON:
         return preempt.may_evict(task, victim, within_job=False)
     return reclaim.may_evict(session, task, victim)
 
 
-def _protection(
+def _why_protected(
     session: Session, task: Task, victim: Task, action: str, candidates: Sequence[Task]
 ) -> Cause:
-    """Return the cause for the first rule that protects the victim from eviction."""
+    """Return the cause for the first rule that keeps `action` from evicting `victim` for `task`.
+
+    `candidates` are all the tasks on the victim's node that the plugins were asked about.
+    """
     victim_job = victim.job
     job = task.job
     assert victim_job is not None
@@ -93,7 +109,7 @@ def _protection(
     if action == reclaim.REASON and not session.queues[victim_job.queue].spec.reclaimable:
         return QueueNotReclaimable(victim_job.queue)
     callback = "preemptable" if action == preempt.REASON else "reclaimable"
-    known: dict[str, Cause] = {
+    cause_by_plugin: dict[str, Cause] = {
         "conformance": SystemPod(),
         "priority": PriorityNotLower(victim_job.priority, job.priority),
         "gang": GroupAtMinimum(victim_job.key, victim_job.min_available),
@@ -103,15 +119,16 @@ def _protection(
     for plugin in _victim_plugins(session, callback):
         allowed = getattr(plugin, callback)(task, candidates)
         if allowed is not None and victim not in allowed:
-            return known.get(plugin.name, PluginRefuses(plugin.name))
+            return cause_by_plugin.get(plugin.name, PluginRefuses(plugin.name))
     return PluginRefuses("drf")
 
 
 def _victim_plugins(session: Session, callback: str) -> Iterator[VolcanoPlugin]:
     """Yield the plugins that have this callback enabled, in the configured order."""
     switch = SWITCHES[callback]
-    for plugin in (entry for tier in session.tiers for entry in tier):
-        option = session.configuration.plugin(plugin.name)
-        on = option is not None and (switch is None or option.enabled(switch))
-        if on and registers(plugin, callback):
-            yield plugin
+    for tier in session.tiers:
+        for plugin in tier:
+            option = session.configuration.plugin(plugin.name)
+            is_enabled = option is not None and (switch is None or option.enabled(switch))
+            if is_enabled and registers(plugin, callback):
+                yield plugin

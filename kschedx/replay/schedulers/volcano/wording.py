@@ -1,4 +1,8 @@
-"""Volcano's exact messages in conditions: for each cause, and for a task on all nodes.
+"""Volcano's exact message for a task (a pod) that fits no node.
+
+An example is "0/3 nodes are unavailable: 3 Insufficient cpu.". kschedx records the rejections on
+each node as a `NodeTrace`, which has one "verdict" for each rejecting plugin. This module turns
+them into Volcano's texts, and counts the nodes for each text.
 
 Upstream: pkg/scheduler/api/unschedule_info.go, job_info.go (v1.15).
 Differences: none.
@@ -15,7 +19,8 @@ from kschedx.replay.schedulers.kube.wording import texts_of
 from kschedx.replay.schedulers.volcano.configuration import KUBERNETES
 
 
-def _texts(verdict: PluginResult) -> list[str]:
+def _messages_of(verdict: PluginResult) -> list[str]:
+    """Return the verdict's messages. All but that for the pod limit are kube-scheduler's."""
     if any(isinstance(cause, TooManyPods) for cause in verdict.causes):
         return ["node(s) pod number exceeded"]
     return texts_of(verdict, KUBERNETES)
@@ -25,16 +30,20 @@ class ReasonCache:
     """A cache of Volcano's messages by node trace. Tasks that fail alike share their traces."""
 
     def __init__(self) -> None:
-        self._texts: dict[int, list[str]] = {}
+        self._texts_by_id: dict[int, list[str]] = {}
+        """The messages of each trace, by the trace's `id()`."""
         self._traces: list[NodeTrace] = []
         """The cached traces, which are kept so that Python cannot reuse their ids."""
 
     def count(self, traces: Collection[NodeTrace]) -> Counter[str]:
-        texts = self._texts
-        new = [trace for trace in traces if id(trace) not in texts]
-        self._traces += new
-        for trace in new:
-            texts[id(trace)] = [text for verdict in trace.verdicts for text in _texts(verdict)]
+        """Return how often each message occurs in these traces."""
+        texts = self._texts_by_id
+        uncached = [trace for trace in traces if id(trace) not in texts]
+        self._traces += uncached
+        for trace in uncached:
+            texts[id(trace)] = [
+                text for verdict in trace.verdicts for text in _messages_of(verdict)
+            ]
         return Counter([text for trace in traces for text in texts[id(trace)]])
 
 
@@ -42,9 +51,9 @@ class FitErrors(Record):
     """The reasons why one task fits no node."""
 
     traces: Mapping[str, NodeTrace] = field(default_factory=dict)
+    """The rejections on each node, by node name."""
     head: str = ""
     """Text that replaces "0/N nodes are unavailable" at the start of the message."""
-
     every: str = ""
     """The message for a task that is rejected on all nodes for the same reason; otherwise empty."""
 
@@ -56,9 +65,12 @@ class FitErrors(Record):
         return cls({name: NodeTrace(name, (verdict,)) for name in nodes}, every=message)
 
     def text(self, cache: ReasonCache | None = None) -> str:
+        """Return the whole message, with the number of nodes for each reason."""
         cache = cache or ReasonCache()
-        head = self.head or f"0/{len(self.traces)} nodes are unavailable"
+        prefix = self.head or f"0/{len(self.traces)} nodes are unavailable"
         if not self.traces:
-            return head
+            return prefix
         counts = {self.every: len(self.traces)} if self.every else cache.count(self.traces.values())
-        return f"{head}: {', '.join(sorted(f'{n} {text}' for text, n in counts.items()))}."
+        # As upstream, these are sorted as strings, so "10 ..." comes before "2 ...".
+        reasons = sorted(f"{count} {reason}" for reason, count in counts.items())
+        return f"{prefix}: {', '.join(reasons)}."

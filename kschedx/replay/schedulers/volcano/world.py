@@ -1,4 +1,9 @@
-"""The jobs, nodes and queues that one session reads and changes, and its caches of them.
+"""The state that one Volcano session (scheduling cycle) reads and changes.
+
+`SessionState` is built from a cluster snapshot, and holds the queues, the nodes, the jobs
+(PodGroups) and the tasks (pods). Volcano also runs kube-scheduler's filter and score plugins, which
+read the same cluster through `SessionCluster`. `SessionCache` saves work between two placements,
+since each changes only one node.
 
 Upstream: pkg/scheduler/cache/cache.go Snapshot, framework/session.go openSession,
 plugins/util/k8s/snapshot.go, api/node_info.go (v1.15).
@@ -30,48 +35,61 @@ class SessionCluster(ClusterView):
             namespace: dict(cluster.pods_in_namespace(namespace))
             for namespace in cluster.namespaces_with_pods
         }
-        nodes = self._nodes = dict(cluster.nodes.items())
-        super().__init__(cluster.snapshot, cluster.accounting, nodes, {}, by_namespace)
-        self._spread = by_namespace
-        # The lists of nodes whose pods have inter-pod terms are made once, when a session opens.
-        self._affinity = tuple(node.name for node in cluster.affinity_nodes)
-        self._anti = tuple(node.name for node in cluster.required_anti_affinity_nodes)
-        self._list_nodes()
+        # The base class shares these two dicts, so it sees the changes that are made to them here.
+        self._nodes = dict(cluster.nodes.items())
+        super().__init__(cluster.snapshot, cluster.accounting, self._nodes, {}, by_namespace)
+        self._session_pods_by_namespace = by_namespace
+        """The pods by namespace, and then by node name."""
+        # Volcano lists the nodes whose pods have pod affinity or anti-affinity only once, when a
+        # session opens. Pods that it places later add no node to these lists.
+        self._affinity_node_names = tuple(node.name for node in cluster.affinity_nodes)
+        self._anti_affinity_node_names = tuple(
+            node.name for node in cluster.required_anti_affinity_nodes
+        )
+        self._refresh_affinity_nodes()
 
-    def _list_nodes(self) -> None:
+    def _refresh_affinity_nodes(self) -> None:
+        """Set the base class's cached lists of nodes with affinity to the current node views."""
         attributes = self.__dict__
-        attributes["affinity_nodes"] = tuple(self.nodes[name] for name in self._affinity)
-        attributes["required_anti_affinity_nodes"] = tuple(self.nodes[name] for name in self._anti)
+        attributes["affinity_nodes"] = tuple(self.nodes[name] for name in self._affinity_node_names)
+        attributes["required_anti_affinity_nodes"] = tuple(
+            self.nodes[name] for name in self._anti_affinity_node_names
+        )
+        # These cached properties are derived from the lists, and have to be computed again.
         attributes.pop("required_anti_affinities", None)
         attributes.pop("nodes_by_anti_affinity", None)
 
     def nodes_that_may_score(self, pod: PodView) -> Iterable[NodeView]:
+        """Return the nodes with a pod whose affinity may affect the scores of `pod`."""
         return self.affinity_nodes
 
     def place(self, pod: PodView, node: str) -> None:
-        self._change(self.nodes[node].with_pod(pod), pod)
+        self._replace_node(self.nodes[node].with_pod(pod), pod)
 
     def restore(self, pod: PodView, node: str) -> None:
+        """Put the pod back on the node, unless it is already there."""
         if all(other.key != pod.key for other in self.nodes[node].pods):
             self.place(pod, node)
 
     def remove(self, pod: PodView, node: str) -> None:
-        self._change(self.nodes[node].without((pod,)), pod)
+        self._replace_node(self.nodes[node].without((pod,)), pod)
 
-    def _change(self, view: NodeView, pod: PodView) -> None:
+    def _replace_node(self, view: NodeView, pod: PodView) -> None:
+        """Store the new view of a node after `pod` was added to it or removed from it."""
         self._nodes[view.name] = view
-        self.__dict__.pop("index", None)
-        mine = tuple(other for other in view.pods if other.namespace == pod.namespace)
-        # A new mapping, because results about a namespace are cached by its identity.
-        on_nodes = self._spread[pod.namespace] = dict(self._spread.get(pod.namespace, {}))
-        if mine:
-            on_nodes[view.name] = mine
+        self.__dict__.pop("index", None)  # a cached property, which is now out of date
+        namespace_pods = tuple(other for other in view.pods if other.namespace == pod.namespace)
+        # This must be a new dict, because results about a namespace are cached by its identity.
+        pods_by_node = dict(self._session_pods_by_namespace.get(pod.namespace, {}))
+        self._session_pods_by_namespace[pod.namespace] = pods_by_node
+        if namespace_pods:
+            pods_by_node[view.name] = namespace_pods
         else:
-            on_nodes.pop(view.name, None)
-            if not on_nodes:
-                del self._spread[pod.namespace]
-        if view.name in self._affinity:
-            self._list_nodes()
+            pods_by_node.pop(view.name, None)
+            if not pods_by_node:
+                del self._session_pods_by_namespace[pod.namespace]
+        if view.name in self._affinity_node_names:
+            self._refresh_affinity_nodes()
 
 
 T = TypeVar("T")
@@ -86,58 +104,65 @@ class SessionCache:
         """A log of the nodes whose pods have changed, in order."""
         self._positions: dict[Hashable, int] = {}
         """The length of the log when the results of each cache key were last updated."""
-        self._answers: dict[Hashable, dict[str, Any]] = defaultdict(dict)
+        self._results: dict[Hashable, dict[str, Any]] = defaultdict(dict)
+        """The results, by cache key and then by node name."""
         self._groups: dict[Hashable, dict[float, set[str]]] = defaultdict(dict)
+        """The results of `by_score`, by cache key."""
 
     def invalidate(self, node: NodeInfo) -> None:
+        """Record that the node's pods have changed, so that its results are computed again."""
         self._changes.append(node)
 
-    def _outdated(self, question: Hashable) -> Iterator[NodeInfo]:
-        """Yield the nodes that have no valid result under this cache key."""
-        then = self._positions.get(question)
-        yield from self._nodes.values() if then is None else dict.fromkeys(self._changes[then:])
-        self._positions[question] = len(self._changes)
+    def _outdated_nodes(self, cache_key: Hashable) -> Iterator[NodeInfo]:
+        """Yield the nodes that have no valid result under this key, and then mark them as valid."""
+        position = self._positions.get(cache_key)
+        if position is None:
+            yield from self._nodes.values()
+        else:
+            yield from dict.fromkeys(self._changes[position:])
+        self._positions[cache_key] = len(self._changes)
 
     def of_each_node(
-        self, question: Hashable, ask: Callable[[NodeInfo], T | None]
+        self, cache_key: Hashable, compute: Callable[[NodeInfo], T | None]
     ) -> Mapping[str, T]:
-        """Return the results of `ask(node)` that are not None, by node name, in any order.
+        """Return the results of `compute(node)` that are not None, by node name, in any order.
 
-        Results are cached under the key `question`, and recomputed only for nodes whose pods have
+        Results are cached under the key `cache_key`, and recomputed only for nodes whose pods have
         changed. Calls with the same key must therefore pass equivalent functions.
         """
-        answers = self._answers[question]
-        for node in self._outdated(question):
-            answer = ask(node)
-            if answer is None:
-                answers.pop(node.name, None)
+        results = self._results[cache_key]
+        for node in self._outdated_nodes(cache_key):
+            result = compute(node)
+            if result is None:
+                results.pop(node.name, None)
             else:
-                answers[node.name] = answer
-        return answers
+                results[node.name] = result
+        return results
 
     def by_score(
-        self, question: Hashable, ask: Callable[[NodeInfo], float | None]
+        self, cache_key: Hashable, score: Callable[[NodeInfo], float | None]
     ) -> Mapping[float, Set[str]]:
-        """Return the names of the nodes, grouped by the result of `ask(node)` unless it is None.
+        """Return the names of the nodes, grouped by `score(node)`, where that is not None.
 
         Results are cached as in `of_each_node`.
         """
-        scores = self._answers[question]
-        groups = self._groups[question]
-        for node in self._outdated(question):
-            old = scores.get(node.name)
-            new = ask(node)
-            if old is not None:
-                groups[old].remove(node.name)
-                if not groups[old]:
-                    del groups[old]
-            scores[node.name] = new
-            if new is not None:
-                groups.setdefault(new, set()).add(node.name)
+        scores = self._results[cache_key]
+        groups = self._groups[cache_key]
+        for node in self._outdated_nodes(cache_key):
+            old_score = scores.get(node.name)
+            new_score = score(node)
+            if old_score is not None:
+                groups[old_score].remove(node.name)
+                if not groups[old_score]:
+                    del groups[old_score]
+            scores[node.name] = new_score
+            if new_score is not None:
+                groups.setdefault(new_score, set()).add(node.name)
         return groups
 
 
 OPEN: Final = "Open"
+"""The state of a queue that accepts jobs."""
 
 
 class SessionState:
@@ -145,14 +170,19 @@ class SessionState:
 
     def __init__(self, cluster: ClusterView) -> None:
         self.cluster = cluster
+        """The cluster as it was when the session opened."""
         self.kube = SessionCluster(cluster)
+        """The changing cluster, in the form that kube-scheduler's plugins read."""
         self.nodes = {name: NodeInfo(view) for name, view in cluster.nodes.items()}
         self.positions = {name: index for index, name in enumerate(self.nodes)}
+        """The position of each node in the cluster's order, by node name."""
         self.queues = dict(cluster.snapshot.all(Queue))
         self.total = Resources()
+        """The allocatable resources of all nodes together."""
         for node in self.nodes.values():
             self.total.add(node.allocatable)
         self.jobs: dict[str, JobInfo] = {}
+        """The PodGroups that take part in the session, by "namespace/name"."""
         self.ignored: dict[str, PodGroup] = {}
         """PodGroups whose queue does not exist, by "namespace/name"."""
         self.cache = SessionCache(self.nodes)
@@ -161,6 +191,7 @@ class SessionState:
         """All tasks of the session, by pod key."""
         for view in pods_of(cluster):
             task = Task(view)
+            # Pods of other schedulers matter only once they take up room on a node.
             if task.status is TaskStatus.PENDING and view.pod.spec.scheduler_name != VOLCANO:
                 continue
             self.tasks[view.key] = task
@@ -171,25 +202,24 @@ class SessionState:
                 self.nodes[task.node].add(task)
 
     def _read_groups(self) -> None:
+        """Create a job, still without tasks, for each PodGroup whose queue exists."""
         snapshot = self.cluster.snapshot
         classes = snapshot.all(PriorityClass)
-        values = SYSTEM_PRIORITIES | {
+        priority_by_class = SYSTEM_PRIORITIES | {
             name: priority_class.value for name, priority_class in classes.items()
         }
-        default = next(
-            (
-                priority_class.value
-                for priority_class in classes.values()
-                if priority_class.global_default
-            ),
-            0,
-        )
+        default_priority = 0
+        for priority_class in classes.values():
+            if priority_class.global_default:
+                default_priority = priority_class.value
+                break
         for key, group in snapshot.all(PodGroup).items():
             queue = group.spec.queue or DEFAULT_QUEUE
             if queue not in self.queues:
                 self.ignored[key] = group
                 continue
-            priority = values.get(group.spec.priority_class_name, default)
+            # A job's priority comes from its PodGroup alone, and not from its pods.
+            priority = priority_by_class.get(group.spec.priority_class_name, default_priority)
             self.jobs[key] = JobInfo(group, queue, priority)
 
     def victims_in_order(self, evictor: Task, victims: Sequence[Task]) -> Heap[Task]:
@@ -202,11 +232,11 @@ def pods_of(cluster: ClusterView) -> Iterable[PodView]:
 
     This includes finished pods, and pods whose node is missing from the snapshot.
     """
-    known = cluster.pod_views()
+    views = cluster.pod_views()
     for key, pod in cluster.snapshot.all(Pod).items():
-        view = known.pop(key, None)
+        view = views.pop(key, None)
         if view is not None:
             yield view
         elif pod.terminal or (pod.spec.node_name and pod.spec.node_name not in cluster.nodes):
             yield cluster.view(pod)
-    yield from known.values()
+    yield from views.values()  # pods that were added to the cluster but are not in its snapshot

@@ -1,6 +1,9 @@
-"""A pod's claims in 1.11, and CheckVolumeBinding: each needs a volume that the node can access.
+"""How kube-scheduler 1.11 checks a pod's PersistentVolumeClaims.
 
-1.11 ignores generic ephemeral volumes.
+Before it looks at any node, it checks that all claims exist (`unusable_claim`). The predicate
+CheckVolumeBinding then requires that each claim has, or can get, a volume that the node can access.
+A `SnapshotLacks` cause means that kschedx has not read the objects that it needs to decide. 1.11
+ignores generic ephemeral volumes.
 
 Upstream: pkg/scheduler/core/generic_scheduler.go, podPassesBasicChecks;
 pkg/controller/volume/persistentvolume/scheduler_binder.go (v1.11.10), FindPodVolumes.
@@ -52,15 +55,16 @@ def claims_of(
 
     The claim is None if it is not in the snapshot.
     """
-    names = (v.persistent_volume_claim for v in pod.pod.spec.volumes)
-    for key in dict.fromkeys(f"{pod.namespace}/{name.claim_name}" for name in names if name):
+    sources = (volume.persistent_volume_claim for volume in pod.pod.spec.volumes)
+    keys = (f"{pod.namespace}/{source.claim_name}" for source in sources if source)
+    for key in dict.fromkeys(keys):
         yield key, snapshot.get(PersistentVolumeClaim, key)
 
 
 def unusable_claim(pod: PodView, snapshot: Snapshot) -> Cause | None:
     """Return a cause for the pod's first claim that is missing or being deleted, or None.
 
-    The scheduler then evaluates no node.
+    If there is such a claim, the scheduler evaluates no node.
     """
     for key, claim in claims_of(pod, snapshot):
         if claim is None:
@@ -91,65 +95,75 @@ class CheckVolumeBinding(ClaimFilter):
 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
         snapshot = cluster.snapshot
-        found = Claims()
-        late: list[PersistentVolumeClaim] = []
+        claims = Claims()
+        waiting: list[PersistentVolumeClaim] = []
         for key, claim in claims_of(pod, snapshot):
             if claim is None:
-                continue  # reported already
+                continue  # `unusable_claim` reports a missing claim
             if not claim.spec.volume_name:
-                problem = _unbound(key, claim, snapshot)
+                problem = _unbound_claim_problem(key, claim, snapshot)
                 if problem is None:
-                    late.append(claim)
+                    waiting.append(claim)
                 else:
-                    found.everywhere.append(problem)
+                    claims.everywhere.append(problem)
                 continue
             volume = snapshot.get(PersistentVolume, claim.spec.volume_name)
             if volume is None:
-                found.everywhere.append(_missing(key, claim.spec.volume_name, snapshot))
+                claims.everywhere.append(
+                    _missing_volume_cause(key, claim.spec.volume_name, snapshot)
+                )
             elif (terms := volume_node_affinity(volume)) is not None:
-                found.bound.append((key, volume.name, terms))
-        if late and not snapshot.read(PersistentVolume):
-            found.everywhere.append(SnapshotLacks("PersistentVolume", "volumes for unbound claims"))
-        elif late:
+                claims.bound.append((key, volume.name, terms))
+        if waiting and not snapshot.read(PersistentVolume):
+            claims.everywhere.append(
+                SnapshotLacks("PersistentVolume", "volumes for unbound claims")
+            )
+        elif waiting:
             finder = MatchFinder(snapshot.all(PersistentVolume).values(), minor=11)
-            late.sort(key=lambda claim: storage_nano(claim.spec.resources.requests))
-            found.waiting = [(claim, finder.matches(claim)) for claim in late]
-        return Prepared(found) if found != Claims() else SKIP
+            # Upstream lets the smallest claim choose its volume first.
+            waiting.sort(key=lambda claim: storage_nano(claim.spec.resources.requests))
+            claims.waiting = [(claim, finder.matches(claim)) for claim in waiting]
+        if claims == Claims():  # no claim restricts the choice of node
+            return SKIP
+        return Prepared(claims)
 
     def filter(self, state: Claims, node: NodeView) -> Iterator[Cause]:
         yield from state.everywhere
         for key, volume, terms in state.bound:
             if not satisfies_volume_affinity(terms, node.labels):
                 yield VolumeOutOfReach.from_node(key, volume, terms, node.labels)
-        taken: set[str] = set()
+        taken: set[str] = set()  # two claims cannot get the same volume
         for claim, matches in state.waiting:
             match = matches.volume_for_node(node.labels, taken)
             if match is None:
-                yield _nothing_to_bind(claim, matches)
+                yield _no_volume_cause(claim, matches)
             else:
                 taken.add(match.name)
 
 
-def _unbound(key: str, claim: PersistentVolumeClaim, snapshot: Snapshot) -> Cause | None:
+def _unbound_claim_problem(
+    key: str, claim: PersistentVolumeClaim, snapshot: Snapshot
+) -> Cause | None:
     """Return why an unbound claim blocks its pod, or None for a WaitForFirstConsumer claim."""
-    name = storage_class_name(claim)
-    if not snapshot.read(StorageClass) and (name or claim.takes_default):
-        return SnapshotLacks.named("StorageClass", name or "that is the default")
-    storage_class = snapshot.get(StorageClass, name) if name else None
+    class_name = storage_class_name(claim)
+    if not snapshot.read(StorageClass) and (class_name or claim.takes_default):
+        return SnapshotLacks.named("StorageClass", class_name or "that is the default")
+    storage_class = snapshot.get(StorageClass, class_name) if class_name else None
     if storage_class is not None and storage_class.volume_binding_mode is None:
-        return BindingModeNotSet(name)
+        return BindingModeNotSet(class_name)
     if storage_class is None or storage_class.volume_binding_mode != WAIT_FOR_FIRST_CONSUMER:
-        return ClaimNotBound(key, name, storage_class is not None)
+        return ClaimNotBound(key, class_name, storage_class is not None)
     return None
 
 
-def _missing(key: str, volume: str, snapshot: Snapshot) -> Cause:
+def _missing_volume_cause(key: str, volume: str, snapshot: Snapshot) -> Cause:
+    """Return the cause for the claim `key`, whose bound volume is not in the snapshot."""
     if snapshot.read(PersistentVolume):
         return VolumeNotFound(key, volume)
     return SnapshotLacks.named("PersistentVolume", volume)
 
 
-def _nothing_to_bind(claim: PersistentVolumeClaim, matches: Matches) -> NoVolumeToBind:
+def _no_volume_cause(claim: PersistentVolumeClaim, matches: Matches) -> NoVolumeToBind:
     return NoVolumeToBind(
         f"{claim.namespace}/{claim.name}",
         storage_class_name(claim),

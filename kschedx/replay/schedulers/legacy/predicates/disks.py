@@ -1,4 +1,8 @@
-"""The predicates on disks: who else uses them, their zones, and how many a node can attach.
+"""The predicates of kube-scheduler 1.11 that check a pod's disks against a node.
+
+They reject a node if another pod there uses the same disk, if the node is outside a volume's zone,
+or if it would have too many disks attached. In each class, `prepare` runs once for the pod, and
+`filter` receives its result as `state` and yields the reasons to reject one node.
 
 Upstream: pkg/scheduler/algorithm/predicates/predicates.go (v1.11.10), NoDiskConflict,
 VolumeZoneChecker, MaxPDVolumeCountChecker.
@@ -51,26 +55,28 @@ class NoVolumeZoneConflict(ClaimFilter):
     name: ClassVar[str] = "NoVolumeZoneConflict"
 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
-        places: list[Place] = []
-        for key, claim in claims_of(pod, cluster.snapshot):
-            name = claim.spec.volume_name if claim is not None else ""
-            volume = cluster.snapshot.get(PersistentVolume, name)
+        requirements: list[Place] = []
+        for claim_key, claim in claims_of(pod, cluster.snapshot):
+            volume_name = claim.spec.volume_name if claim is not None else ""
+            volume = cluster.snapshot.get(PersistentVolume, volume_name)
             if volume is None:
                 continue
             for label in LABELS:
-                zones = {
-                    zone.strip() for zone in volume.labels.get(label, "").split(ZONE_SEPARATOR)
-                }
-                if "" not in zones:
-                    places.append((key, volume.name, label, tuple(sorted(zones))))
-        return Prepared(places, skip=not places)
+                # The label of a volume in several zones lists them all.
+                label_value = volume.labels.get(label, "")
+                zones = {zone.strip() for zone in label_value.split(ZONE_SEPARATOR)}
+                if "" not in zones:  # a missing or malformed label restricts nothing
+                    requirements.append((claim_key, volume.name, label, tuple(sorted(zones))))
+        return Prepared(requirements, skip=not requirements)
 
     def filter(self, state: Sequence[Place], node: NodeView) -> Iterator[Cause]:
-        if any(label in node.labels for label in LABELS):
-            for key, volume, label, values in state:
-                has = node.labels.get(label)
-                if (has or "") not in values:
-                    yield VolumeInOtherZone(key, volume, label, values, has)
+        # Upstream accepts every volume on a node that has neither a zone nor a region.
+        if not any(label in node.labels for label in LABELS):
+            return
+        for claim_key, volume, label, allowed in state:
+            node_value = node.labels.get(label)
+            if (node_value or "") not in allowed:
+                yield VolumeInOtherZone(claim_key, volume, label, allowed, node_value)
 
 
 class CountedVolume(NamedTuple):
@@ -79,6 +85,7 @@ class CountedVolume(NamedTuple):
     name: str
     """The name of the disk, or the key of the claim if its volume is unknown."""
     by_claim: bool
+    """Whether `name` is the key of a claim, and not the name of a disk."""
     unread: str = ""
     """The kind of object that is needed to identify the volume but is not in the snapshot.
 
@@ -101,7 +108,8 @@ class MaxVolumeCount(ClaimFilter):
     ) -> None:
         """Create the predicate for one kind of disk.
 
-        `disk` returns a volume's disk name, or None if the volume is of another kind.
+        `kind` is the word in the predicate's name, such as "EBS" in "MaxEBSVolumeCount". `disk`
+        returns a volume's disk name, or None if the volume is of another kind.
         """
         self.name = f"Max{kind}VolumeCount"  # type: ignore[misc]  # one class for three rules
         self.kind = kind
@@ -113,17 +121,21 @@ class MaxVolumeCount(ClaimFilter):
         return Prepared(NewVolumes(volumes, cluster.snapshot), skip=not volumes)
 
     def filter(self, state: NewVolumes, node: NodeView) -> Iterator[Cause]:
-        there = frozenset(self._volumes_of(node.pods, state.snapshot))
-        new = state.volumes - there
-        if len(there) + len(new) <= self.limit:
+        attached = frozenset(self._volumes_of(node.pods, state.snapshot))
+        new = state.volumes - attached
+        total = len(attached) + len(new)
+        if total <= self.limit:
             return
-        unread = sorted(volume.unread for volume in there | new if volume.unread)
-        if len(there) + len(new) - len(unread) <= self.limit:
+        # Volumes that the snapshot cannot identify may be of another kind. If the limit is exceeded
+        # only because of them, the result is unknown.
+        unread = sorted(volume.unread for volume in attached | new if volume.unread)
+        if total - len(unread) <= self.limit:
             yield SnapshotLacks(unread[0], f"the {self.kind} volumes on the node")
         else:
-            yield VolumeLimitReached(self.kind, len(there), 0, len(new), self.limit)
+            yield VolumeLimitReached(self.kind, len(attached), 0, len(new), self.limit)
 
     def _volumes_of(self, pods: Iterable[PodView], snapshot: Snapshot) -> Iterator[CountedVolume]:
+        """Yield the volumes of these pods that count towards this predicate's limit."""
         for pod in pods:
             for volume in pod.pod.spec.volumes:
                 disk = self.disk(volume)
@@ -140,8 +152,8 @@ class MaxVolumeCount(ClaimFilter):
         limits of all kinds of disk.
         """
         claim = snapshot.get(PersistentVolumeClaim, key)
-        name = claim.spec.volume_name if claim is not None else ""
-        volume = snapshot.get(PersistentVolume, name) if name else None
+        volume_name = claim.spec.volume_name if claim is not None else ""
+        volume = snapshot.get(PersistentVolume, volume_name) if volume_name else None
         if volume is not None:
             disk = self.disk(volume.spec)
             if disk is not None:
@@ -150,28 +162,29 @@ class MaxVolumeCount(ClaimFilter):
         unread = ""
         if claim is None and not snapshot.read(PersistentVolumeClaim, key.partition("/")[0]):
             unread = PersistentVolumeClaim.__name__
-        elif name and not snapshot.read(PersistentVolume):
+        elif volume_name and not snapshot.read(PersistentVolume):
             unread = PersistentVolume.__name__
         yield CountedVolume(key, by_claim=True, unread=unread)
 
 
-def _ebs(volume: Volume | PersistentVolumeSpec) -> str | None:
+def _ebs_disk_name(volume: Volume | PersistentVolumeSpec) -> str | None:
     disk = volume.aws_elastic_block_store
     return None if disk is None else disk.volume_id
 
 
-def _gce(volume: Volume | PersistentVolumeSpec) -> str | None:
+def _gce_disk_name(volume: Volume | PersistentVolumeSpec) -> str | None:
     disk = volume.gce_persistent_disk
     return None if disk is None else disk.pd_name
 
 
-def _azure(volume: Volume | PersistentVolumeSpec) -> str | None:
+def _azure_disk_name(volume: Volume | PersistentVolumeSpec) -> str | None:
     disk = volume.azure_disk
     return None if disk is None else disk.disk_name
 
 
 MAX_VOLUME_COUNTS: Final = (
-    MaxVolumeCount("EBS", 39, _ebs),
-    MaxVolumeCount("GCEPD", 16, _gce),
-    MaxVolumeCount("AzureDisk", 16, _azure),
+    MaxVolumeCount("EBS", 39, _ebs_disk_name),
+    MaxVolumeCount("GCEPD", 16, _gce_disk_name),
+    MaxVolumeCount("AzureDisk", 16, _azure_disk_name),
 )
+"""The three predicates for attachment limits, with the default limits of 1.11."""

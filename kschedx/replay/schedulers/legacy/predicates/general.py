@@ -1,4 +1,8 @@
-"""GeneralPredicates and its parts: resources, node name, host ports and node selector.
+"""The basic predicates of kube-scheduler 1.11: resources, node name, host ports, node selector.
+
+A predicate decides whether a pod fits a node. Its `prepare` runs once for the pod, and `filter`
+receives the result as `state` and yields the reasons to reject one node. By default these four run
+together as GeneralPredicates, but a Policy can also enable each by itself.
 
 Upstream: pkg/scheduler/algorithm/predicates/predicates.go (v1.11.10), GeneralPredicates,
 PodFitsResources, PodFitsHost, PodFitsHostPorts, PodMatchNodeSelector.
@@ -28,8 +32,8 @@ class HostName(NodeFilter):
     name: ClassVar[str] = "HostName"
 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
-        wanted = pod.pod.spec.node_name
-        return Prepared(wanted, skip=not wanted)
+        node_name = pod.pod.spec.node_name
+        return Prepared(node_name, skip=not node_name)
 
     def filter(self, state: str, node: NodeView) -> Iterator[Cause]:
         if state != node.name:
@@ -79,12 +83,14 @@ class PodFitsResources(NodeFilter):
         self.ignored = frozenset(ignored)
 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
-        asked = pod.spec_requests
-        scalars = sorted(name for name in asked if name not in ALWAYS)
-        if not scalars and not any(asked.values()):
-            return Prepared({})
-        kept = [name for name in scalars if not (name in self.ignored and is_extended(name))]
-        return Prepared({name: asked.get(name, 0) for name in (*ALWAYS, *kept)})
+        """Prepare the amounts that a node must have free, by resource name."""
+        requests = pod.spec_requests
+        # "Scalar" is upstream's word for the other resources, such as GPUs and huge pages.
+        scalars = sorted(name for name in requests if name not in ALWAYS)
+        if not scalars and not any(requests.values()):
+            return Prepared({})  # a pod without requests needs only a free pod slot
+        checked = [name for name in scalars if not (name in self.ignored and is_extended(name))]
+        return Prepared({name: requests.get(name, 0) for name in (*ALWAYS, *checked)})
 
     def filter(self, state: Mapping[str, int], node: NodeView) -> Iterator[Cause]:
         allocatable = node.allocatable
@@ -92,11 +98,11 @@ class PodFitsResources(NodeFilter):
         slots = allocatable.get(PODS, 0)
         if len(node.pods) >= slots:
             yield TooManyPods(len(node.pods), slots)
-        for name, wanted in state.items():
-            taken = used.get(name, 0)
+        for name, request in state.items():
+            in_use = used.get(name, 0)
             total = allocatable.get(name, 0)
-            if total < wanted + taken:
-                yield InsufficientResource(name, wanted, taken, total)
+            if total < request + in_use:
+                yield InsufficientResource(name, request, in_use, total)
 
 
 class GeneralPredicates(NodeFilter):
@@ -114,8 +120,9 @@ class GeneralPredicates(NodeFilter):
 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
         prepared = [(part, part.prepare(pod, cluster)) for part in self.parts]
-        return Prepared([(part, known.state) for part, known in prepared if not known.skip])
+        return Prepared([(part, result.state) for part, result in prepared if not result.skip])
 
     def filter(self, state: Sequence[tuple[NodeFilter, Any]], node: NodeView) -> Iterator[Cause]:
+        # Upstream runs all parts even after one has failed, so a node can have several reasons.
         for part, part_state in state:
             yield from part.filter(part_state, node)

@@ -1,4 +1,10 @@
-"""MatchInterPodAffinity: required affinity and anti-affinity between pods.
+"""MatchInterPodAffinity: required affinity and anti-affinity between pods in kube-scheduler 1.11.
+
+The predicate rejects a node in three cases: a running pod nearby has anti-affinity against the new
+pod, no pod that the new pod needs runs nearby, or a pod that it must avoid runs nearby. "Nearby"
+means in the node's topology domain: on a node with the same value of the term's topology key, such
+as the same zone. `prepare` counts the relevant pods in each domain once, so that `filter` only has
+to look up the node's domains.
 
 Upstream: pkg/scheduler/algorithm/predicates/{metadata,predicates}.go (v1.11.10),
 InterPodAffinityMatches, getMatchingAntiAffinityTerms, getPodsMatchingAffinity.
@@ -34,20 +40,25 @@ def namespaces_of(term: AffinityTerm, owner_namespace: str) -> frozenset[str]:
 
 
 def selects(term: AffinityTerm, owner_namespace: str, pod: PodView) -> bool:
-    """Return whether a term in `owner_namespace` without a namespaceSelector selects `pod`."""
+    """Return whether an affinity term of a pod in `owner_namespace` selects `pod`.
+
+    A namespaceSelector is ignored, because 1.11 does not know that field.
+    """
     return pod.namespace in namespaces_of(term, owner_namespace) and term.selector.matches(
         pod.labels
     )
 
 
 Keys = tuple[str, ...]
+"""The topology keys of several terms, or a node's values for those keys."""
 Labels = Mapping[str, str]
 
 
 class MatchingPods(Record):
-    """The running pods that match all of a pod's required affinity terms at once.
+    """The running pods that match all of `terms` at once, counted by topology domain.
 
-    A second instance does the same for the pod's required anti-affinity terms.
+    `terms` are either the required affinity terms or the required anti-affinity terms of `pod`,
+    which is the pod being scheduled.
     """
 
     pod: PodView
@@ -65,20 +76,24 @@ class MatchingPods(Record):
 
     @classmethod
     def of(cls, pod: PodView, terms: tuple[AffinityTerm, ...], cluster: ClusterView) -> Self:
-        group = cls(pod, terms, PairCounts({}, ()), any=False)
+        """Find and count the cluster's pods that match all of these terms of `pod`."""
+        empty = cls(pod, terms, PairCounts({}, ()), any=False)
         if not terms:
-            return group
-        found = [
-            (other, cluster.nodes[node])
-            for namespace in sorted(namespaces_of(terms[0], pod.namespace))
-            for node, pods in cluster.pods_in_namespace(namespace).items()
-            for other in pods
-            if group.match(other)
-        ]
-        counts = PairCounts.of(m for other, node in found for m in group.matches_on((other,), node))
-        return replace(group, counts=counts, any=bool(found))
+            return empty
+        matching: list[tuple[PodView, NodeView]] = []
+        # A pod has to match every term, so it is enough to search the namespaces of the first.
+        for namespace in sorted(namespaces_of(terms[0], pod.namespace)):
+            for node_name, pods in cluster.pods_in_namespace(namespace).items():
+                for other in pods:
+                    if empty.match(other):
+                        matching.append((other, cluster.nodes[node_name]))
+        counts = PairCounts.of(
+            match for other, node in matching for match in empty.matches_on((other,), node)
+        )
+        return replace(empty, counts=counts, any=bool(matching))
 
     def match(self, other: PodView) -> bool:
+        """Return whether all the terms select the pod `other`."""
         return all(selects(term, self.pod.namespace, other) for term in self.terms)
 
     def matches_on(self, pods: Iterable[PodView], node: NodeView) -> list[Match[Keys]]:
@@ -87,9 +102,10 @@ class MatchingPods(Record):
         The pods are taken to run on `node`. The list is empty if the node lacks a label for one of
         the topology keys.
         """
-        pair = self.domain(node.labels)
-        found = [pod for pod in pods if self.match(pod)] if self.terms and pair else []
-        return [Match(pair, pod.key, self.terms[0]) for pod in found if pair]
+        domain = self.domain(node.labels)
+        if not self.terms or domain is None:
+            return []
+        return [Match(domain, pod.key, self.terms[0]) for pod in pods if self.match(pod)]
 
     def domain(self, labels: Labels) -> tuple[Keys, Keys] | None:
         """Return the topology domain of a node with these labels, as (keys, values).
@@ -107,27 +123,32 @@ class MatchingPods(Record):
     ) -> Self:
         """Return a copy after adding pods to the node and removing pods from it.
 
-        Nominated pods are not counted, because they have no node name.
+        Nominated pods are not counted, because upstream looks at a pod's spec.nodeName, which they
+        do not have yet.
         """
-        came = [pod for pod in added if not pod.is_nominated]
-        if not self.terms or not (came or removed):
+        arrived = [pod for pod in added if not pod.is_nominated]
+        if not self.terms or not (arrived or removed):
             return self
         counts = self.counts.with_changes(
-            self.matches_on(came, node), self.matches_on(removed, node)
+            self.matches_on(arrived, node), self.matches_on(removed, node)
         )
-        return replace(self, counts=counts, any=self.any or any(map(self.match, came)))
+        return replace(self, counts=counts, any=self.any or any(map(self.match, arrived)))
 
     def on(self, labels: Labels) -> Match[Keys] | None:
-        """Return a matching pod that runs in the same topology domain as a node, or None."""
-        pair = self.domain(labels)
-        return self.counts.example(pair) if pair and self.counts.count(pair) > 0 else None
+        """Return a matching pod in the topology domain of the node with these labels, or None."""
+        domain = self.domain(labels)
+        if domain is None or self.counts.count(domain) <= 0:
+            return None
+        return self.counts.example(domain)
 
 
 class Neighbours(Record):
     """The running pods that the new pod must be near to, or must stay away from."""
 
     near: MatchingPods
+    """The pods that match the new pod's required affinity."""
     apart: MatchingPods
+    """The pods that match the new pod's required anti-affinity."""
     repelling: PairCounts[str]
     """Counts of the running pods that have required anti-affinity against the new pod."""
 
@@ -141,6 +162,7 @@ class MatchInterPodAffinity(FilterPlugin):
         return Reads.SPEC
 
     def reads_beyond_node(self, pod: PodView, cluster: ClusterView) -> bool:
+        """Return whether pods on other nodes can decide if this pod fits a node."""
         return pod.has_affinity or any(
             (not term.namespaces or pod.namespace in term.namespaces)
             and term.selector.matches(pod.labels)
@@ -149,23 +171,28 @@ class MatchInterPodAffinity(FilterPlugin):
         )
 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
-        known: dict[AffinityTerms, tuple[AffinityTerm, ...]] = {}
+        # A cache, because most pods have the same affinity as many others.
+        terms_by_affinity: dict[AffinityTerms, tuple[AffinityTerm, ...]] = {}
         repelling: list[Match[str]] = []
         for node, others in cluster.pods_that_may_repel(pod):
             for other in others:
-                terms = known.get(other.affinity)
-                if terms is None:  # most pods share theirs with many others
-                    terms = known[other.affinity] = _excluding(other, pod)
+                terms = terms_by_affinity.get(other.affinity)
+                if terms is None:
+                    terms = _anti_affinity_terms_against(other, pod)
+                    terms_by_affinity[other.affinity] = terms
                 if terms:
-                    repelling += _repelling(other, terms, node)
+                    repelling += _anti_affinity_matches(other, terms, node)
+
         affinity = pod.affinity
+        # A nominated pod is added to its node later, and its anti-affinity then counts too.
         nominated = (other for pods in cluster.nominated.values() for other in pods)
-        if not (
+        predicate_applies = (
             repelling
             or affinity.required
             or affinity.required_anti
-            or any(_excluding(other, pod) for other in nominated)
-        ):
+            or any(_anti_affinity_terms_against(other, pod) for other in nominated)
+        )
+        if not predicate_applies:
             return SKIP
         return Prepared(
             Neighbours(
@@ -177,7 +204,12 @@ class MatchInterPodAffinity(FilterPlugin):
 
     def filter(self, state: Neighbours, node: NodeView) -> Iterator[Cause]:
         repelled = conflicts(RepelledByPod, state.repelling, state.repelling.keys, node.labels)
-        for check in (repelled, _not_near(state.near, node), _not_apart(state.apart, node)):
+        # Upstream checks in this order, and reports only the first check that fails.
+        for check in (
+            repelled,
+            _check_affinity(state.near, node),
+            _check_anti_affinity(state.apart, node),
+        ):
             causes = list(check)
             if causes:
                 yield from causes
@@ -190,23 +222,32 @@ class MatchInterPodAffinity(FilterPlugin):
         added: Sequence[PodView],
         removed: Sequence[PodView],
     ) -> Neighbours:
-        came, gone = (
-            [m for other in pods for m in _repelling(other, _excluding(other, pod), node)]
-            for pods, pod in ((added, state.near.pod), (removed, state.near.pod))
-        )
+        """Return the counts as they are after adding pods to `node` and removing pods from it."""
+        pod = state.near.pod
+        added_matches: list[Match[str]] = []
+        for other in added:
+            added_matches += _anti_affinity_matches(
+                other, _anti_affinity_terms_against(other, pod), node
+            )
+        removed_matches: list[Match[str]] = []
+        for other in removed:
+            removed_matches += _anti_affinity_matches(
+                other, _anti_affinity_terms_against(other, pod), node
+            )
         return Neighbours(
             state.near.with_changes(node, added, removed),
             state.apart.with_changes(node, added, removed),
-            state.repelling.with_changes(came, gone),
+            state.repelling.with_changes(added_matches, removed_matches),
         )
 
 
-def _excluding(owner: PodView, pod: PodView) -> tuple[AffinityTerm, ...]:
+def _anti_affinity_terms_against(owner: PodView, pod: PodView) -> tuple[AffinityTerm, ...]:
+    """Return the required anti-affinity terms of `owner` that select `pod`."""
     terms = owner.affinity.required_anti
     return tuple(term for term in terms if selects(term, owner.namespace, pod))
 
 
-def _repelling(
+def _anti_affinity_matches(
     owner: PodView, terms: Sequence[AffinityTerm], node: NodeView
 ) -> Iterator[Match[str]]:
     """Yield a Match for each of these anti-affinity terms of the running pod `owner`.
@@ -221,7 +262,8 @@ def _repelling(
                 yield Match((key, node.labels[key]), owner.key, term)
 
 
-def _not_near(near: MatchingPods, node: NodeView) -> Iterator[Cause]:
+def _check_affinity(near: MatchingPods, node: NodeView) -> Iterator[Cause]:
+    """Yield the reasons why the node does not satisfy the new pod's required affinity."""
     if not near.terms or near.on(node.labels) is not None:
         return
     if not near.any and near.match(near.pod):
@@ -233,14 +275,18 @@ def _not_near(near: MatchingPods, node: NodeView) -> Iterator[Cause]:
             yield AffinityLabelMissing(term.topology_key, selector)
         else:
             names = sorted(namespaces_of(term, near.pod.namespace))
-            where = f"{inflect(len(names), 'namespace', 'namespaces')} {', '.join(names)}"
-            count = len(near.terms)
-            yield NoPodToBeNear(term.topology_key, domain, selector, where, count, near.any)
+            namespaces = f"{inflect(len(names), 'namespace', 'namespaces')} {', '.join(names)}"
+            yield NoPodToBeNear(
+                term.topology_key, domain, selector, namespaces, len(near.terms), near.any
+            )
 
 
-def _not_apart(apart: MatchingPods, node: NodeView) -> Iterator[Cause]:
+def _check_anti_affinity(apart: MatchingPods, node: NodeView) -> Iterator[Cause]:
+    """Yield the reasons why the node violates the new pod's required anti-affinity."""
     match = apart.on(node.labels) if apart.terms else None
-    if match is not None:
-        count = apart.counts.count(match.pair)
-        for term, domain in zip(apart.terms, match.pair[1], strict=True):
-            yield PodToBeApartFrom(term.topology_key, domain, str(term.selector), match.pod, count)
+    if match is None:
+        return
+    count = apart.counts.count(match.pair)
+    _, label_values = match.pair
+    for term, domain in zip(apart.terms, label_values, strict=True):
+        yield PodToBeApartFrom(term.topology_key, domain, str(term.selector), match.pod, count)

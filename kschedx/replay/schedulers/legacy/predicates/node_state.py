@@ -1,4 +1,8 @@
-"""The predicates on a node's conditions, taints and labels.
+"""The predicates of kube-scheduler 1.11 that check a node's conditions, taints and labels.
+
+They explain messages such as "node(s) were not ready". Unlike later releases, 1.11 reads a node's
+conditions directly, and not through taints, so no toleration helps against them. In each class,
+`filter` yields the reasons to reject one node, and its `state` comes from `prepare`.
 
 Upstream: pkg/scheduler/algorithm/predicates/predicates.go (v1.11.10), CheckNodeConditionPredicate,
 CheckNodeMemoryPressurePredicate and those after it, PodToleratesNodeTaints, CheckNodeLabelPresence;
@@ -22,6 +26,7 @@ from kschedx.replay.engine.causes.placement import NodeCordoned, UntoleratedTain
 from kschedx.replay.engine.plugin import SKIP, NodeFilter, Prepared
 
 REQUIRED: Final = {"Ready": "True", "OutOfDisk": "False", "NetworkUnavailable": "False"}
+"""The status that each of these conditions must have. A node may also lack the condition."""
 
 
 class CheckNodeCondition(NodeFilter):
@@ -34,7 +39,7 @@ class CheckNodeCondition(NodeFilter):
 
     def filter(self, state: Any, node: NodeView) -> Iterator[Cause]:
         for condition in node.node.status.conditions:
-            if condition.status != REQUIRED.get(condition.type, condition.status):
+            if condition.type in REQUIRED and condition.status != REQUIRED[condition.type]:
                 yield UnhealthyNode(condition.type, condition.status)
         if node.node.spec.unschedulable:
             yield NodeCordoned()
@@ -50,12 +55,11 @@ def is_best_effort(pod: Pod) -> bool:
 
     Init containers are ignored.
     """
-    return not any(
-        to_nano(amounts.get(name, 0)) > 0
-        for container in pod.spec.containers
-        for amounts in (container.resources.requests, container.resources.limits)
-        for name in (CPU, MEMORY)
-    )
+    for container in pod.spec.containers:
+        for amounts in (container.resources.requests, container.resources.limits):
+            if any(to_nano(amounts.get(name, 0)) > 0 for name in (CPU, MEMORY)):
+                return False
+    return True
 
 
 class CheckNodePressure(NodeFilter):
@@ -66,11 +70,13 @@ class CheckNodePressure(NodeFilter):
         self.name = f"CheckNode{condition}"  # type: ignore[misc]  # one class for three rules
 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
-        spared = self.condition == MEMORY_PRESSURE and not is_best_effort(pod.pod)
-        return SKIP if spared else Prepared()
+        # Memory pressure keeps only BestEffort pods off a node. The other kinds apply to all pods.
+        if self.condition == MEMORY_PRESSURE and not is_best_effort(pod.pod):
+            return SKIP
+        return Prepared()
 
     def filter(self, state: Any, node: NodeView) -> Iterator[Cause]:
-        # The last condition of a type counts.
+        # If a node lists a type of condition twice, only the last entry counts.
         for condition in reversed(node.node.status.conditions):
             if condition.type == self.condition:
                 if condition.status == "True":
@@ -88,10 +94,11 @@ class PodToleratesNodeTaints(NodeFilter):
 
     def filter(self, state: Sequence[Toleration], node: NodeView) -> Iterator[Cause]:
         taints = node.node.spec.taints
-        left = untolerated_taints(taints, state) if taints else []
-        for taint in left:
-            reported = (left[0].key, left[0].value)
-            yield UntoleratedTaint(taint.key, taint.value, taint.effect, reported)
+        untolerated = untolerated_taints(taints, state) if taints else []
+        for taint in untolerated:
+            # Each cause also records the first such taint, at which the real scheduler stops.
+            first_taint = (untolerated[0].key, untolerated[0].value)
+            yield UntoleratedTaint(taint.key, taint.value, taint.effect, first_taint)
 
 
 class NodeLabelPresence(Record, NodeFilter):
@@ -100,6 +107,7 @@ class NodeLabelPresence(Record, NodeFilter):
     name: ClassVar[str] = "CheckNodeLabelPresence"
     labels: tuple[str, ...] = ()
     presence: bool = True
+    """True if a node must have all of the `labels`, and False if it must have none of them."""
 
     def filter(self, state: Any, node: NodeView) -> Iterator[Cause]:
         for label in self.labels:

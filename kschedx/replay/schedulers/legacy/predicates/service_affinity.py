@@ -1,5 +1,9 @@
 """CheckServiceAffinity: the pods of a Service run on nodes that share certain labels.
 
+This is an optional predicate (a node filter) of kube-scheduler 1.11. For example, if the
+scheduler's Policy names the label "rack", and a Service's first pod runs in rack 7, its later pods
+must run in rack 7 too. A value in the pod's own nodeSelector takes precedence.
+
 Upstream: pkg/scheduler/algorithm/predicates/predicates.go (v1.11.10), checkServiceAffinity.
 Differences: if the Service's pods run on nodes with different labels, the first pod in the snapshot
 decides; upstream takes any of them.
@@ -40,27 +44,34 @@ class ServiceAffinity(Record, FilterPlugin):
 
     name: ClassVar[str] = "CheckServiceAffinity"
     labels: tuple[str, ...] = ()
+    """The keys of the node labels that must be equal, as the Policy names them."""
 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
-        selector = pod.pod.spec.node_selector
-        selected = {label: selector[label] for label in self.labels if label in selector}
-        partners = []
+        node_selector = pod.pod.spec.node_selector
+        selected = {label: node_selector[label] for label in self.labels if label in node_selector}
+        partners: list[tuple[PodView, NodeView]] = []
         if len(selected) < len(self.labels) and any(services_of(pod, cluster.snapshot)):
-            alike = from_labels(pod.labels)
-            partners = [
-                (other, cluster.nodes[name])
-                for name, pods in cluster.pods_in_namespace(pod.namespace).items()
-                for other in pods
-                if alike.matches(other.labels)
-            ]
+            # Upstream finds the other pods by this pod's labels, and not by the Service's selector.
+            pod_selector = from_labels(pod.labels)
+            for node_name, pods in cluster.pods_in_namespace(pod.namespace).items():
+                for other in pods:
+                    if pod_selector.matches(other.labels):
+                        partners.append((other, cluster.nodes[node_name]))
         return Prepared(ServicePods(selected, partners))
 
     def filter(self, state: ServicePods, node: NodeView) -> Iterator[Cause]:
-        wanted, partner = dict(state.selected), ""
-        for other, host in state.partners:
-            if host.name != node.name or any(pod.key == other.key for pod in node.pods):
-                found = {key: host.labels[key] for key in self.labels if key in host.labels}
-                wanted, partner = found | wanted, other.key
+        """Yield a cause if the node's labels differ from those that the Service's pods share."""
+        required = dict(state.selected)
+        partner_key = ""
+        for partner, host in state.partners:
+            # While preemption is tried, `node` lacks the victims. They no longer count as partners.
+            was_removed = host.name == node.name and all(
+                pod.key != partner.key for pod in node.pods
+            )
+            if not was_removed:
+                host_labels = {key: host.labels[key] for key in self.labels if key in host.labels}
+                required = host_labels | required
+                partner_key = partner.key
                 break
-        if any(node.labels.get(key) != value for key, value in wanted.items()):
-            yield ServiceElsewhere(tuple(sorted(wanted.items())), partner)
+        if any(node.labels.get(key) != value for key, value in required.items()):
+            yield ServiceElsewhere(tuple(sorted(required.items())), partner_key)

@@ -1,4 +1,8 @@
-"""InterPodAffinityPriority: score nodes by the affinity terms of the pod and of running pods.
+"""InterPodAffinityPriority: how kube-scheduler 1.11 scores nodes by affinity between pods.
+
+Each affinity term that links the new pod with a running pod adds its weight to the topology domain,
+such as the zone, in which the running pod is. An anti-affinity term subtracts its weight. A node's
+score is the sum over its domains, scaled to the range 0 to 10.
 
 Upstream: pkg/scheduler/algorithm/priorities/interpod_affinity.go (v1.11.10).
 Differences: terms with an invalid selector count for nothing; upstream ends the cycle with an
@@ -33,10 +37,12 @@ class InterPodAffinity(Record, PriorityFunction):
         self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
     ) -> Domains:
         domains: dict[str, dict[str, int]] = {}
-        for node, key, weight in self._matches(pod, cluster):
-            if key in node.labels:
-                weights = domains.setdefault(key, {})
-                weights[node.labels[key]] = weights.get(node.labels[key], 0) + weight
+        for node, topology_key, weight in self._matches(pod, cluster):
+            if topology_key in node.labels:
+                weights = domains.setdefault(topology_key, {})
+                weights[node.labels[topology_key]] = (
+                    weights.get(node.labels[topology_key], 0) + weight
+                )
         return domains
 
     def _matches(self, pod: PodView, cluster: ClusterView) -> Iterator[tuple[NodeView, str, int]]:
@@ -45,28 +51,33 @@ class InterPodAffinity(Record, PriorityFunction):
         These are the pod's terms that select running pods, and the terms of running pods that
         select the pod. The node is the one where the running pod is.
         """
-        for term, weight in _preferences(pod.affinity):
+        for term, weight in _weighted_terms(pod.affinity):
             for namespace in sorted(namespaces_of(term, pod.namespace)):
                 for name, pods in cluster.pods_in_namespace(namespace).items():
                     count = sum(term.selector.matches(other.labels) for other in pods)
                     yield cluster.nodes[name], term.topology_key, count * weight
-        known: dict[tuple[AffinityTerms, str], list[tuple[str, int]]] = {}
+
+        # Replicas have equal terms, so each set of terms is matched against the pod only once.
+        cache: dict[tuple[AffinityTerms, str], list[tuple[str, int]]] = {}
         for node in cluster.affinity_nodes:
             for other in node.pods_with_affinity:
-                owner = other.affinity, other.namespace
-                if owner not in known:
-                    known[owner] = [
+                cache_key = (other.affinity, other.namespace)
+                if cache_key not in cache:
+                    cache[cache_key] = [
                         (term.topology_key, weight)
-                        for term, weight in self._preferences_of_running(other.affinity)
+                        for term, weight in self._weighted_terms_of_running_pod(other.affinity)
                         if pod.namespace in namespaces_of(term, other.namespace)
                         and term.selector.matches(pod.labels)
                     ]
-                for key, weight in known[owner]:
-                    yield node, key, weight
+                for topology_key, weight in cache[cache_key]:
+                    yield node, topology_key, weight
 
-    def _preferences_of_running(self, terms: AffinityTerms) -> Iterator[tuple[AffinityTerm, int]]:
+    def _weighted_terms_of_running_pod(
+        self, terms: AffinityTerms
+    ) -> Iterator[tuple[AffinityTerm, int]]:
+        """Yield (term, weight) for a running pod. Its required affinity counts as a preference."""
         yield from ((term, self.hard_weight) for term in terms.required)
-        yield from _preferences(terms)
+        yield from _weighted_terms(terms)
 
     def score(self, state: Domains, node: NodeView) -> int:
         return sum(
@@ -89,6 +100,7 @@ class InterPodAffinity(Record, PriorityFunction):
         }
 
 
-def _preferences(terms: AffinityTerms) -> Iterator[tuple[AffinityTerm, int]]:
+def _weighted_terms(terms: AffinityTerms) -> Iterator[tuple[AffinityTerm, int]]:
+    """Yield (term, weight) for the preferred terms. Anti-affinity has a negative weight."""
     yield from ((term, term.weight) for term in terms.preferred)
     yield from ((term, -term.weight) for term in terms.preferred_anti)

@@ -1,4 +1,8 @@
-"""The priorities that score a node by its images, labels, annotations and taints.
+"""The priorities of kube-scheduler 1.11 that read a node's images, labels, annotations or taints.
+
+A "priority" scores the nodes that a pod fits, from 0 to 10. In each class, `prepare_score` runs
+once for the pod, and `score` receives its result as `state`. Where the scores are relative to the
+other nodes, `normalize` then scales them to that range.
 
 Upstream: pkg/scheduler/algorithm/priorities (v1.11.10), image_locality.go, node_affinity.go,
 node_label.go, node_prefer_avoid_pods.go, taint_toleration.go; core/generic_scheduler.go,
@@ -40,6 +44,7 @@ class Equal(PriorityFunction):
         return 1
 
 
+# Upstream's bounds. Below the first, images score nothing. From the second on, they score 10.
 _MIN_IMAGE_BYTES: Final = 23 * 1024 * 1024
 _MAX_IMAGE_BYTES: Final = 1000 * 1024 * 1024
 
@@ -58,14 +63,14 @@ class ImageLocality(PriorityFunction):
         sizes = {
             name: image.size_bytes for image in node.node.status.images for name in image.names
         }
-        there = sum(sizes.get(name, sizes.get(short_name(name), 0)) for name in state)
-        if there < _MIN_IMAGE_BYTES:
+        # A large snapshot may list an image under a name with a shortened digest.
+        bytes_on_node = sum(sizes.get(name, sizes.get(short_name(name), 0)) for name in state)
+        if bytes_on_node < _MIN_IMAGE_BYTES:
             return 0
-        if there >= _MAX_IMAGE_BYTES:
+        if bytes_on_node >= _MAX_IMAGE_BYTES:
             return MAX_PRIORITY
-        return (
-            MAX_PRIORITY * (there - _MIN_IMAGE_BYTES) // (_MAX_IMAGE_BYTES - _MIN_IMAGE_BYTES) + 1
-        )
+        scored_range = _MAX_IMAGE_BYTES - _MIN_IMAGE_BYTES
+        return MAX_PRIORITY * (bytes_on_node - _MIN_IMAGE_BYTES) // scored_range + 1
 
 
 WeightedTerms = Sequence[tuple[int, NodeTerm]]
@@ -83,15 +88,17 @@ class NodeAffinity(PriorityFunction):
 
         Raises CycleError for a term that cannot be parsed.
         """
-        rules = pod.pod.spec.node_affinity
+        affinity = pod.pod.spec.node_affinity
+        if affinity is None:
+            return []
         terms = []
-        for preferred in rules.preferred if rules is not None else ():
+        for preferred in affinity.preferred:
             expressions = preferred.preference.match_expressions
             if not preferred.weight or not expressions:
                 continue
             term = NodeTerm(NodeSelectorTerm(match_expressions=expressions))
             if not term.valid:
-                raise CycleError(_error_in(expressions))
+                raise CycleError(_describe_invalid_term(expressions))
             terms.append((preferred.weight, term))
         return terms
 
@@ -102,7 +109,7 @@ class NodeAffinity(PriorityFunction):
         return default_normalize(scores, reverse=False, highest=MAX_PRIORITY)
 
 
-def _error_in(expressions: Sequence[NodeSelectorRequirement]) -> str:
+def _describe_invalid_term(expressions: Sequence[NodeSelectorRequirement]) -> str:
     """Return the error for the first invalid value in a term. Upstream: labels.NewRequirement."""
     for expression in expressions:
         for value in expression.values:
@@ -119,6 +126,7 @@ class NodeLabel(Record, PriorityFunction):
     name: ClassVar[str] = "NodeLabelPriority"
     label: str
     presence: bool
+    """True to prefer the nodes that have the label, and False to prefer those that lack it."""
 
     def score(self, state: Any, node: NodeView) -> int:
         return MAX_PRIORITY if (self.label in node.labels) is self.presence else 0
@@ -128,7 +136,8 @@ ANNOTATION: Final = "scheduler.alpha.kubernetes.io/preferAvoidPods"
 Signature = tuple[str, str] | tuple[()]
 """The kind and UID of the pod's ReplicaSet or ReplicationController; else empty."""
 
-_KINDS: Final = ("ReplicationController", "ReplicaSet")
+_AVOIDABLE_OWNER_KINDS: Final = ("ReplicationController", "ReplicaSet")
+"""The only kinds of owner for which upstream reads the annotation."""
 
 
 class NodePreferAvoidPods(PriorityFunction):
@@ -140,11 +149,15 @@ class NodePreferAvoidPods(PriorityFunction):
         self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
     ) -> Signature:
         owner = pod.pod.metadata.controller
-        return (owner.kind, owner.uid) if owner is not None and owner.kind in _KINDS else ()
+        if owner is None or owner.kind not in _AVOIDABLE_OWNER_KINDS:
+            return ()
+        return (owner.kind, owner.uid)
 
     def score(self, state: Signature, node: NodeView) -> int:
-        written = node.node.metadata.annotations.get(ANNOTATION)
-        return 0 if state and written and state in _avoided_controllers(written) else MAX_PRIORITY
+        annotation = node.node.metadata.annotations.get(ANNOTATION)
+        if state and annotation and state in _avoided_controllers(annotation):
+            return 0
+        return MAX_PRIORITY
 
 
 def _avoided_controllers(annotation: str) -> list[tuple[str, str]]:
@@ -168,6 +181,7 @@ class TaintToleration(PriorityFunction):
         return pod.pod.spec.tolerations
 
     def score(self, state: Sequence[Toleration], node: NodeView) -> int:
+        """Count the untolerated taints. `normalize` gives the best score to the lowest count."""
         return len(untolerated_taints(node.node.spec.taints, state, (PREFER_NO_SCHEDULE,)))
 
     def normalize(self, state: Any, scores: Mapping[str, int]) -> Mapping[str, int]:

@@ -1,4 +1,7 @@
-"""The base class of all priorities.
+"""The base class of the priorities of kube-scheduler 1.11.
+
+A "priority" is that release's name for a score plugin. It ranks the nodes that a pod fits, and has
+nothing to do with pod priority.
 
 Upstream: pkg/scheduler/api/types.go (v1.11.10), MaxPriority.
 Differences: none.
@@ -10,6 +13,7 @@ from kschedx.model.cluster.pod_view import PodView
 from kschedx.replay.engine.plugin import Reads, ScorePlugin
 
 MAX_PRIORITY: Final = 10
+"""The highest score that a priority gives to a node, before its weight is applied."""
 
 
 class PriorityFunction(ScorePlugin):

@@ -1,4 +1,9 @@
-"""The priorities that score a node by its requested cpu and memory.
+"""The priorities of kube-scheduler 1.11 that score a node by its requested cpu and memory.
+
+A "priority" scores the nodes that a pod fits, from 0 to 10. These decide whether pods are spread
+over empty nodes (LeastRequested, the default) or packed onto full ones (MostRequested). They use
+upstream's "non-zero" requests, in which a container without a request counts as 100m of cpu and
+200Mi of memory.
 
 Upstream: pkg/scheduler/algorithm/priorities (v1.11.10), resource_allocation.go, least_requested.go,
 most_requested.go, balanced_resource_allocation.go, requested_to_capacity_ratio.go.
@@ -28,6 +33,7 @@ class ResourceAllocation(NamedTuple):
 
     @property
     def over(self) -> bool:
+        """Whether the node has none of the resource, or less than is requested."""
         return self.capacity == 0 or self.requested > self.capacity
 
 
@@ -37,14 +43,14 @@ class ResourceAllocationPriority(PriorityFunction):
     def prepare_score(
         self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
     ) -> tuple[int, int]:
+        """Return the pod's non-zero requests as (cpu, memory). `score` receives them as `state`."""
         return pod.nonzero
 
     def score(self, state: tuple[int, int], node: NodeView) -> int:
-        used = node.nonzero_requested
-        cpu, memory = (
-            ResourceAllocation(used[place] + state[place], node.allocatable.get(resource, 0))
-            for place, resource in enumerate((CPU, MEMORY))
-        )
+        pod_cpu, pod_memory = state
+        used_cpu, used_memory = node.nonzero_requested
+        cpu = ResourceAllocation(used_cpu + pod_cpu, node.allocatable.get(CPU, 0))
+        memory = ResourceAllocation(used_memory + pod_memory, node.allocatable.get(MEMORY, 0))
         return self.rate(cpu, memory)
 
     def rate(self, cpu: ResourceAllocation, memory: ResourceAllocation) -> int:
@@ -52,6 +58,7 @@ class ResourceAllocationPriority(PriorityFunction):
         return (self.rate_resource(cpu) + self.rate_resource(memory)) // 2
 
     def rate_resource(self, usage: ResourceAllocation) -> int:
+        """Return the score for a single resource, from 0 to 10."""
         raise NotImplementedError
 
 
@@ -80,10 +87,11 @@ class BalancedResourceAllocation(ResourceAllocationPriority):
     name: ClassVar[str] = "BalancedResourceAllocation"
 
     def rate(self, cpu: ResourceAllocation, memory: ResourceAllocation) -> int:
-        parts = [u.requested / u.capacity if u.capacity else 1.0 for u in (cpu, memory)]
-        if max(parts) >= 1:
+        cpu_fraction = cpu.requested / cpu.capacity if cpu.capacity else 1.0
+        memory_fraction = memory.requested / memory.capacity if memory.capacity else 1.0
+        if cpu_fraction >= 1 or memory_fraction >= 1:
             return 0
-        return int((1 - abs(parts[0] - parts[1])) * MAX_PRIORITY)
+        return int((1 - abs(cpu_fraction - memory_fraction)) * MAX_PRIORITY)
 
 
 _FREE_IS_BEST: Final = UtilizationShape(((0, MAX_PRIORITY), (MAX_UTILIZATION, 0)))
@@ -101,5 +109,6 @@ class RequestedToCapacityRatio(Record, ResourceAllocationPriority):
     def rate_resource(self, usage: ResourceAllocation) -> int:
         if usage.over:
             return self.shape.at(MAX_UTILIZATION)
-        free = (usage.capacity - usage.requested) * MAX_UTILIZATION // usage.capacity
-        return self.shape.at(MAX_UTILIZATION - free)
+        # Upstream rounds the free percentage down, so the utilization is rounded up.
+        free_percent = (usage.capacity - usage.requested) * MAX_UTILIZATION // usage.capacity
+        return self.shape.at(MAX_UTILIZATION - free_percent)

@@ -1,7 +1,11 @@
-"""The priorities that spread the pods of a Service or controller over nodes, zones or labels.
+"""How kube-scheduler 1.11 spreads the pods of a Service or controller over nodes and zones.
 
-Upstream: pkg/scheduler/algorithm/priorities (v1.11.10), selector_spreading.go, metadata.go. It
-intends ServiceSpreadingPriority to use only the selectors of Services, but also uses those of
+Each class is a "priority", which scores the nodes that a pod fits. `score` counts the pod's
+siblings on a node: the pods that the same Service or controller selects. `normalize` turns these
+counts into scores from 0 to 10, where fewer siblings give a higher score.
+
+Upstream: pkg/scheduler/algorithm/priorities (v1.11.10), selector_spreading.go, metadata.go. There,
+ServiceSpreadingPriority is meant to use only the selectors of Services, but also uses those of
 controllers.
 Differences: a Service or controller with an invalid selector is ignored; upstream then ignores all
 objects of that kind. Of several Services that select the pod, the first in the snapshot counts.
@@ -34,17 +38,21 @@ class _Siblings(Record):
 
     namespace: str
     selectors: Sequence[Selector]
+    """The selectors of the Services and controllers that select the new pod."""
     groups: Mapping[str, Hashable]
-    """Each node's group, such as its zone, by name. Nodes without the label are left out."""
+    """Each node's group, such as its zone, by node name. Nodes in no group are left out."""
 
-    def in_groups(self, counts: Mapping[str, int]) -> Mapping[Hashable, int]:
-        total = Counter[Hashable]()
+    def sum_by_group(self, counts: Mapping[str, int]) -> Mapping[Hashable, int]:
+        """Add up the pod counts, which are given by node name, for each group of nodes."""
+        totals = Counter[Hashable]()
         for name, group in self.groups.items():
-            total[group] += counts[name]
-        return total
+            totals[group] += counts[name]
+        return totals
 
 
 class _Spreading(PriorityFunction):
+    """The base class of the priorities that count the new pod's siblings on each node."""
+
     def score(self, state: _Siblings, node: NodeView) -> int:
         """Count the node's pods that belong to the same Services or controllers as the new pod."""
         if not state.selectors:
@@ -65,28 +73,30 @@ class SelectorSpread(_Spreading):
     def prepare_score(
         self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
     ) -> _Siblings:
-        places = {
+        # Upstream identifies a zone by its region and its name together.
+        locations = {
             node.name: (node.labels.get(BETA_REGION, ""), node.labels.get(BETA_ZONE, ""))
             for node in nodes
         }
-        zones = {name: place for name, place in places.items() if any(place)}
-        return _Siblings(pod.namespace, tuple(_selectors(pod, cluster)), zones)
+        zones = {name: location for name, location in locations.items() if any(location)}
+        return _Siblings(pod.namespace, tuple(_matching_selectors(pod, cluster)), zones)
 
     def normalize(self, state: _Siblings, scores: Mapping[str, int]) -> Mapping[str, int]:
-        in_zone = state.in_groups(scores)
+        """Turn the sibling counts in `scores` into scores that weigh both node and zone."""
+        count_by_zone = state.sum_by_group(scores)
         max_on_node = max(scores.values(), default=0)
-        max_in_zone = max(in_zone.values(), default=0)
-        rated = {}
+        max_in_zone = max(count_by_zone.values(), default=0)
+        ratings = {}
         for name, count in scores.items():
             rating = _rating(count, max_on_node)
             if name in state.groups:
-                zone_rating = _rating(in_zone[state.groups[name]], max_in_zone)
+                zone_rating = _rating(count_by_zone[state.groups[name]], max_in_zone)
                 rating = rating * (1 - _ZONE_SHARE) + _ZONE_SHARE * zone_rating
-            rated[name] = int(rating)
-        return rated
+            ratings[name] = int(rating)
+        return ratings
 
 
-def _selectors(pod: PodView, cluster: ClusterView) -> Iterator[Selector]:
+def _matching_selectors(pod: PodView, cluster: ClusterView) -> Iterator[Selector]:
     """Yield the selector of each Service and controller that selects the pod.
 
     A controller counts even if it does not own the pod.
@@ -94,9 +104,9 @@ def _selectors(pod: PodView, cluster: ClusterView) -> Iterator[Selector]:
     for service in services_of(pod, cluster.snapshot):
         yield from_labels(service.spec.selector)
     for kind in _CONTROLLERS:
-        for item in cluster.snapshot.all(kind).values():
-            if item.namespace == pod.namespace:
-                selector = _selector_of(item)
+        for controller in cluster.snapshot.all(kind).values():
+            if controller.namespace == pod.namespace:
+                selector = _selector_of(controller)
                 if not selector.empty and selector.matches(pod.labels):
                     yield selector
 
@@ -139,9 +149,14 @@ class ServiceAntiAffinity(Record, _Spreading):
         return _Siblings(pod.namespace, selectors, groups)
 
     def normalize(self, state: _Siblings, scores: Mapping[str, int]) -> Mapping[str, int]:
-        in_group = state.in_groups(scores)
+        """Score each node by the share of all siblings that run outside its group.
+
+        `scores` holds the number of siblings on each node. A node without the label scores 0.
+        """
+        count_by_group = state.sum_by_group(scores)
         total = sum(scores.values())
-        return {
-            name: int(_rating(in_group[state.groups[name]], total)) if name in state.groups else 0
-            for name in scores
-        }
+        ratings = dict.fromkeys(scores, 0)
+        for name in scores:
+            if name in state.groups:
+                ratings[name] = int(_rating(count_by_group[state.groups[name]], total))
+        return ratings

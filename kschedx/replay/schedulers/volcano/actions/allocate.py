@@ -1,4 +1,9 @@
-"""The allocate action, which assigns the tasks of a job to nodes, a whole gang at a time.
+"""Volcano's allocate action, which assigns pods to nodes, a whole gang at a time.
+
+The tasks (pods) of a job (PodGroup) are placed tentatively in a `Statement`, which is a
+transaction. They are bound only if the job becomes "ready", that is, if at least `minMember` of
+them have a node. A task that fits only once terminating pods are gone is "pipelined": it reserves
+the room, but is not bound in this session.
 
 Upstream: pkg/scheduler/actions/allocate/allocate.go (v1.15).
 Differences: network topologies and sub-jobs are not modelled.
@@ -24,7 +29,7 @@ def allocate(session: Session) -> None:
 
     It repeatedly takes the queue that the plugins rank first, and tries that queue's next job.
     """
-    agenda = _agenda(session)
+    agenda = _build_agenda(session)
     while agenda.queues:
         queue = agenda.queues.pop()
         if session.overused(queue):
@@ -35,20 +40,26 @@ def allocate(session: Session) -> None:
         job = agenda.next_job(queue.name)
         tasks = agenda.tasks[job.key]
         statement = _allocate_tasks(session, job, tasks)
+        # If the job is only pipelined, its statement is neither committed nor discarded. That keeps
+        # the room reserved against other jobs for the rest of the session.
         if statement is not None and session.job_ready(job):
             statement.commit()
-            if tasks:
+            if tasks:  # tasks beyond the minimum compete with other jobs, one at a time
                 agenda.add_job(job)
         agenda.queues.push(queue)
 
 
-def _agenda(session: Session) -> Agenda:
+def _build_agenda(session: Session) -> Agenda:
+    """Return the jobs that have tasks to place, with those tasks."""
     agenda = Agenda(session)
     for job in session.jobs.values():
+        # Without the enqueue action, nothing else would ever admit the job.
         if job.not_enqueued and "enqueue" not in session.configuration.actions:
             job.phase = "Inqueue"
         if session.skips(job):
             continue
+        # Tasks without requests are left to the backfill action. A task that has only Volcano's own
+        # gate is included, because Volcano removes that gate once the queue has room for the task.
         waiting = [
             task
             for task in job.pending()
@@ -62,8 +73,8 @@ def _agenda(session: Session) -> Agenda:
 def _allocate_tasks(session: Session, job: JobInfo, tasks: Heap[Task]) -> Statement | None:
     """Place a job's tasks on nodes until enough are placed for the job to start.
 
-    Returns the placements as an uncommitted Statement. If the job cannot start, undoes them and
-    returns None.
+    Returns the placements as an uncommitted Statement if the job is ready, or will be once its
+    pipelined tasks get their room. Otherwise, undoes them and returns None.
     """
     if not session.nodes:
         return None
@@ -79,17 +90,17 @@ def _allocate_tasks(session: Session, job: JobInfo, tasks: Heap[Task]) -> Statem
             continue
         if task.gated:
             continue
+        # Volcano assumes that a task fits no node if another task of its role has found none.
         if task.role and any(job.tasks[uid].role == task.role for uid in errors):
-            head = (
-                f"Task {task.view.name} with role spec {task.role} has already predicated failed, "
-                "skip"
+            errors[task.uid] = FitErrors(
+                head=f"Task {task.view.name} with role spec {task.role} "
+                "has already predicated failed, skip"
             )
-            errors[task.uid] = FitErrors(head=head)
             continue
         failure = _try_task(session, statement, task, search)
         if failure is not None:
             errors[task.uid] = failure
-            if _need_continue(job, errors):
+            if _can_still_start(job, errors):
                 continue
             break
         if session.job_ready(job):
@@ -109,52 +120,60 @@ def _try_task(
         return FitErrors.everywhere(session.nodes, rejection)
     nominated = session.nodes.get(task.view.pod.status.nominated_node_name)
     if nominated is not None and not nominated.lacks(task.request):
-        found, _ = search.find_nodes(task, [nominated])
-        if found:
-            _place(session, statement, task, found)
+        fitting_nodes, _ = search.find_nodes(task, [nominated])
+        if fitting_nodes:
+            _place_on_best_node(session, statement, task, fitting_nodes)
             return None
-    best = search.best_idle_node(task)
+    best = search.best_idle_node(task)  # a shortcut, which gives None if it does not apply
     if best is not None:
         statement.allocate(task, best)
         return None
-    found, traces = search.find_nodes(task, list(session.nodes.values()))
-    if not found:
+    fitting_nodes, traces = search.find_nodes(task, list(session.nodes.values()))
+    if not fitting_nodes:
         return FitErrors(traces)
-    _place(session, statement, task, found)
+    _place_on_best_node(session, statement, task, fitting_nodes)
     return None
 
 
-def _place(session: Session, statement: Statement, task: Task, nodes: list[NodeInfo]) -> None:
+def _place_on_best_node(
+    session: Session, statement: Statement, task: Task, nodes: list[NodeInfo]
+) -> None:
     """Place the task on the node with the best score.
 
     Nodes with enough idle resources are preferred. If there is none, the task is pipelined: it
     reserves resources that terminating pods will free.
     """
-    free = nodes_with_idle_resources(session, task, nodes)
-    node = best_node(session, task, free or nodes)
-    if node is None:
+    idle_nodes = nodes_with_idle_resources(session, task, nodes)
+    node = best_node(session, task, idle_nodes or nodes)
+    if node is None:  # scoring has failed
         return
-    if free:
+    if idle_nodes:
         statement.allocate(task, node)
     else:
         statement.pipeline(task, node, evicted=False)
 
 
-def _need_continue(job: JobInfo, errors: dict[str, FitErrors]) -> bool:
-    """Return whether the job can still start without the tasks that fit no node."""
+def _can_still_start(job: JobInfo, errors: dict[str, FitErrors]) -> bool:
+    """Return whether the job can still start without the tasks that fit no node.
+
+    `errors` has an entry for each of those tasks, by UID. A role is a kind of task in the job, such
+    as "worker", and can have a minimum of its own.
+    """
     if job.min_available >= len(job.tasks):
         return False
-    failed = {job.tasks[uid].role for uid in errors}
+    failed_roles = {job.tasks[uid].role for uid in errors}
     if job.min_available < job.role_total:
-        left = sum(task.role not in failed for task in job.pending())
-        return job.ready_count + left >= job.min_available
-    for role in failed:
-        least = job.role_min.get(role, 0)
-        done = sum(
-            task.role == role
-            and (task.status in READY or (task.status is TaskStatus.PENDING and task.best_effort))
-            for task in job.tasks.values()
+        # Volcano ignores the roles' minimums if their sum exceeds the job's minimum.
+        still_possible = sum(task.role not in failed_roles for task in job.pending())
+        return job.ready_count + still_possible >= job.min_available
+    for role in failed_roles:
+        ready_count = sum(
+            task.role == role and _counts_as_ready(task) for task in job.tasks.values()
         )
-        if least > 0 and done < least:
+        if ready_count < job.role_min.get(role, 0):
             return False
     return True
+
+
+def _counts_as_ready(task: Task) -> bool:
+    return task.status in READY or (task.status is TaskStatus.PENDING and task.best_effort)

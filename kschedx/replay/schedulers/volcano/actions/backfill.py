@@ -1,4 +1,8 @@
-"""The backfill action, which assigns tasks without resource requests to nodes.
+"""Volcano's backfill action, which assigns pods without resource requests to nodes.
+
+The allocate action skips these BestEffort "tasks" (pods). Backfill gives each the best node that
+passes the filters. A task is bound only once its job (PodGroup) has enough tasks with a node to
+start.
 
 Upstream: pkg/scheduler/actions/backfill/backfill.go (v1.15).
 Differences: none.
@@ -21,7 +25,8 @@ def backfill(session: Session) -> None:
     It checks neither the queue's share of the cluster nor the node's free resources.
     """
     search = NodeSearch(session, Session.predicate)
-    for task in list(_tasks(session)):
+    # The order is fixed in advance, so the placements below do not affect it.
+    for task in list(_tasks_to_backfill(session)):
         job = task.job
         if job is None:
             continue
@@ -38,20 +43,23 @@ def backfill(session: Session) -> None:
         if node is None:
             raise CycleError("the real scheduler crashes: backfill finds no best node")
         set_status(session, task, TaskStatus.ALLOCATED, node.name)
-        if not session.notify_allocated(task):
+        if not session.notify_allocated(task):  # a plugin has failed, so undo the placement
             release(session, task)
             continue
         if session.job_ready(job):
-            for ready in list(job.by_status[TaskStatus.ALLOCATED].values()):
-                bind(session, ready)
+            for allocated_task in list(job.by_status[TaskStatus.ALLOCATED].values()):
+                bind(session, allocated_task)
 
 
-def _tasks(session: Session) -> Iterator[Task]:
+def _tasks_to_backfill(session: Session) -> Iterator[Task]:
+    """Yield the tasks without requests that need a node, ordered by queue, job and task."""
     agenda = Agenda(session)
     for job in session.jobs.values():
         if session.skips(job):
             continue
         waiting = [task for task in job.pending() if task.best_effort and not task.gated]
+        # An earlier action may have "pipelined" such a task, so that it waits for room on a node.
+        # Backfill drops that reservation and places the task anew.
         for task in list(job.by_status[TaskStatus.PIPELINED].values()):
             if task.best_effort:
                 release(session, task)
@@ -59,8 +67,10 @@ def _tasks(session: Session) -> Iterator[Task]:
         if waiting:
             agenda.add_tasks(job, waiting)
     while agenda.queues:
-        jobs = agenda.jobs[agenda.queues.pop().name]
+        queue = agenda.queues.pop()
+        jobs = agenda.jobs[queue.name]
         while jobs:
-            tasks = agenda.tasks[jobs.pop().key]
+            job = jobs.pop()
+            tasks = agenda.tasks[job.key]
             while tasks:
                 yield tasks.pop()

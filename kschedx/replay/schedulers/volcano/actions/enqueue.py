@@ -1,4 +1,8 @@
-"""The enqueue action, which admits jobs to their queues.
+"""Volcano's enqueue action, which admits jobs (PodGroups) to their queues.
+
+The plugins decide whether the queue and the cluster have room for a job's `minResources`. If so,
+its phase changes from Pending to Inqueue. The later actions skip a job that is still Pending, so
+its pods get no node.
 
 Upstream: pkg/scheduler/actions/enqueue/enqueue.go (v1.15).
 Differences: none.
@@ -20,10 +24,11 @@ def enqueue(session: Session) -> None:
         if not agenda.jobs[queue.name]:
             continue
         job = agenda.next_job(queue.name)
-        cause = None if job.min_resources is None else session.job_enqueueable(job)
-        if cause is None:
+        # A job without minResources is always admitted, even if its queue is closed.
+        refusal = None if job.min_resources is None else session.job_enqueueable(job)
+        if refusal is None:
             session.job_enqueued(job)
             job.phase = "Inqueue"
         else:
-            session.refused[job.key] = cause
+            session.refused[job.key] = refusal
         agenda.queues.push(queue)

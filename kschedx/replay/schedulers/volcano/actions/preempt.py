@@ -1,6 +1,11 @@
-"""The preempt action, in which starving jobs evict pods of jobs in the same queue.
+"""Volcano's preempt action, in which a PodGroup evicts other pods of its own queue.
 
-With enableTopologyAwarePreemption, it does dry runs like kube-scheduler.
+Volcano calls a PodGroup a "job" and a pod a "task". A job may preempt if the plugins call it
+"starving", typically because fewer than `minMember` of its tasks have a node. Evictions are
+tentative steps in a `Statement`, a transaction that is undone if it does not make enough room. By
+default, the highest-scoring node on which evictions help is taken. With
+enableTopologyAwarePreemption, the action instead compares dry runs on several nodes, like
+kube-scheduler.
 
 Upstream: pkg/scheduler/actions/preempt/preempt.go, with topologyAwarePreempt (v1.15).
 Differences: network topologies and sub-jobs are not modelled. The dry runs begin at the first node;
@@ -33,6 +38,7 @@ from kschedx.replay.schedulers.volcano.session import Session
 from kschedx.replay.schedulers.volcano.statement import Statement
 
 REASON: Final = "preempt"
+"""The name of this action, which is also the reason recorded for its evictions."""
 
 
 def preempt(session: Session) -> None:
@@ -48,24 +54,28 @@ def preempt(session: Session) -> None:
         queue = agenda.queues.pop()
         while agenda.jobs[queue.name]:
             job = agenda.next_job(queue.name)
-            _preempt_others(session, search, job, agenda.tasks[job.key])
+            _preempt_other_jobs(session, search, job, agenda.tasks[job.key])
         for job in starving:
             if job.queue == queue.name:
                 _preempt_within_job(session, search, job)
 
 
-def _preempt_others(session: Session, search: NodeSearch, job: JobInfo, tasks: Heap[Task]) -> None:
+def _preempt_other_jobs(
+    session: Session, search: NodeSearch, job: JobInfo, tasks: Heap[Task]
+) -> None:
+    """Evict pods of other jobs for these tasks. Undo it all unless the job can then start."""
     statement = Statement(session)
     while session.job_starving(job) and tasks:
-        _preempt(session, search, statement, tasks.pop(), within_job=False)
+        _preempt_for_task(session, search, statement, tasks.pop(), within_job=False)
     statement.commit_if_pipelined(job)
 
 
 def _preempt_within_job(session: Session, search: NodeSearch, job: JobInfo) -> None:
+    """Let the job's pending tasks evict other tasks of the same job, until one of them fails to."""
     tasks = Heap(session.task_before, job.ungated())
     while tasks:
         statement = Statement(session)
-        if not _preempt(session, search, statement, tasks.pop(), within_job=True):
+        if not _preempt_for_task(session, search, statement, tasks.pop(), within_job=True):
             statement.discard()
             break
         statement.commit()
@@ -77,48 +87,51 @@ def may_evict(preemptor: Task, victim: Task, *, within_job: bool) -> bool:
     Plugins are consulted separately. If `within_job` is true, both tasks must belong to the same
     job. Otherwise, they must belong to different jobs in the same queue.
     """
-    job = victim.job
+    victim_job = victim.job
     preemptor_job = preemptor.job
     if (
-        job is None
+        victim_job is None
         or preemptor_job is None
         or victim.status not in EVICTABLE
         or not victim.preemptable
     ):
         return False
+    # A task without requests may evict only other tasks without requests.
     if preemptor.best_effort and not victim.best_effort:
         return False
-    return (
-        job is preemptor_job
-        if within_job
-        else job is not preemptor_job and job.queue == preemptor_job.queue
-    )
+    if within_job:
+        return victim_job is preemptor_job
+    return victim_job is not preemptor_job and victim_job.queue == preemptor_job.queue
 
 
-def _preempt(
+def _preempt_for_task(
     session: Session, search: NodeSearch, statement: Statement, task: Task, *, within_job: bool
 ) -> bool:
-    if task.never_preempts or _waits_for_nominated(session, task):
+    """Try to reserve room for one task by evicting others, and return whether that succeeded.
+
+    The steps are added to `statement`. With `within_job`, the victims are tasks of the same job.
+    """
+    if task.never_preempts or _waits_for_nominated_node(session, task):
         return False
     if session.pre_predicate(task) is not None:
         return False
     nodes, _ = search.find_nodes(task, session.resolvable_nodes(task))
 
-    def candidates(node: NodeInfo) -> list[Task]:
-        pool = [
+    def allowed_victims(node: NodeInfo) -> list[Task]:
+        candidates = [
             candidate
             for candidate in node.tasks.values()
             if may_evict(task, candidate, within_job=within_job)
         ]
-        return session.victims("preemptable", task, pool)
+        return session.victims("preemptable", task, candidates)
 
     arguments = session.configuration.arguments_of(REASON)
     if arguments.boolean("enableTopologyAwarePreemption", default=False):
-        return _preempt_by_dry_run(statement, task, nodes, candidates)
-    return any(
-        _preempt_on(session, statement, task, node, candidates(node))
-        for node in by_score(session, task, nodes, _candidate_node_test(session, task))
-    )
+        return _preempt_by_dry_run(statement, task, nodes, allowed_victims)
+    for node in by_score(session, task, nodes, _candidate_node_test(session, task)):
+        if _preempt_on_node(session, statement, task, node, allowed_victims(node)):
+            return True
+    return False
 
 
 def _candidate_node_test(session: Session, task: Task) -> Callable[[NodeInfo], bool]:
@@ -129,29 +142,36 @@ def _candidate_node_test(session: Session, task: Task) -> Callable[[NodeInfo], b
     task.
     """
     queue = task.job.queue if task.job is not None else ""
-    queues = session.cache.of_each_node(_queues_on, _queues_on)
+    # The function serves as its own cache key.
+    queues_by_node = session.cache.of_each_node(_queues_on, _queues_on)
     if session.allocatable(session.queues[queue], task) is not None:
-        return lambda node: queue in queues[node.name]
-    room = fits_future_idle(session, task)
-    return lambda node: room[node.name] or queue in queues[node.name]
+        return lambda node: queue in queues_by_node[node.name]
+    fits_by_node = fits_future_idle(session, task)
+    return lambda node: fits_by_node[node.name] or queue in queues_by_node[node.name]
 
 
 def _queues_on(node: NodeInfo) -> frozenset[str]:
+    """Return the names of the queues that have bound or running pods on the node."""
     tasks = node.tasks.values()
     return frozenset(
         task.job.queue for task in tasks if task.job is not None and task.status in EVICTABLE
     )
 
 
-def _preempt_on(
+def _preempt_on_node(
     session: Session, statement: Statement, task: Task, node: NodeInfo, victims: list[Task]
 ) -> bool:
+    """Evict `victims` one by one until the task fits the node, and reserve the room for it.
+
+    On success, add the steps to `statement` and return True. Otherwise, undo them.
+    """
     if not victims and node.lacks(task.request):
         return False
     if not node.fits_without(task.request, victims):
         return False
 
     def fits() -> bool:
+        # The queue is checked each time, because an eviction also frees a part of its share.
         return (
             task.job is not None
             and session.allocatable(session.queues[task.job.queue], task) is None
@@ -161,22 +181,22 @@ def _preempt_on(
 
     session.found_victims = True
     trial = Statement(session)
-    evicted = False
-    heap = session.victims_in_order(task, victims)
-    fit = fits()
-    while heap and not fit:
-        victim = heap.pop()
+    freed_resources = False
+    remaining_victims = session.victims_in_order(task, victims)
+    task_fits = fits()
+    while remaining_victims and not task_fits:
+        victim = remaining_victims.pop()
         trial.evict(victim, REASON, task)
-        evicted = evicted or not victim.request.empty
-        fit = fits()
-    if not fit or not trial.pipeline(task, node, evicted=evicted):
+        freed_resources = freed_resources or not victim.request.empty
+        task_fits = fits()
+    if not task_fits or not trial.pipeline(task, node, evicted=freed_resources):
         trial.discard()
         return False
     statement.merge(trial)
     return True
 
 
-def _waits_for_nominated(session: Session, task: Task) -> bool:
+def _waits_for_nominated_node(session: Session, task: Task) -> bool:
     """Return whether the task should wait for its nominated node instead of preempting again."""
     name = task.view.pod.status.nominated_node_name
     if not name:
@@ -185,19 +205,22 @@ def _waits_for_nominated(session: Session, task: Task) -> bool:
     if node is None:
         return True
     verdicts = session.predicate(task, node)
-    if not verdicts:
+    if not verdicts:  # the node passes the filters already
         return True
-    if unresolvable(verdicts):
+    if unresolvable(verdicts):  # the node will not pass them even after its victims are gone
         return False
-    return any(_leaves_for(task, other) for other in node.tasks.values())
+    return any(_is_terminating_victim(task, other) for other in node.tasks.values())
 
 
-def _leaves_for(task: Task, other: Task) -> bool:
+def _is_terminating_victim(task: Task, other: Task) -> bool:
+    """Return whether `other` is a preempted pod of lower priority that is still terminating."""
     if other.status is not TaskStatus.RELEASING or other.view.priority >= task.view.priority:
         return False
-    target = other.view.pod.condition("DisruptionTarget")
+    condition = other.view.pod.condition("DisruptionTarget")
     return (
-        target is not None and target.status == "True" and target.reason == "PreemptionByScheduler"
+        condition is not None
+        and condition.status == "True"
+        and condition.reason == "PreemptionByScheduler"
     )
 
 
@@ -205,79 +228,88 @@ def _preempt_by_dry_run(
     statement: Statement,
     task: Task,
     nodes: Sequence[NodeInfo],
-    candidates: Callable[[NodeInfo], list[Task]],
+    allowed_victims: Callable[[NodeInfo], list[Task]],
 ) -> bool:
     """Evict pods to make room for the task, and return whether that succeeded.
 
     The node with the least disruptive evictions is chosen, and the freed resources are reserved for
-    the task. `candidates` returns the tasks that may be evicted from a node.
+    the task. `allowed_victims` returns the tasks that may be evicted from a node.
     """
     session = statement.session
-    wanted = _candidates_sought(len(nodes), session.configuration.arguments_of(REASON))
-    found: list[tuple[NodeInfo, list[Task]]] = []
+    max_choices = _max_candidate_nodes(len(nodes), session.configuration.arguments_of(REASON))
+    choices: list[tuple[NodeInfo, list[Task]]] = []
     for node in nodes:
-        victims = _victims_on(session, task, node, candidates(node))
+        victims = _dry_run_victims(session, task, node, allowed_victims(node))
         if victims:
-            found.append((node, victims))
-        if len(found) >= wanted:
+            choices.append((node, victims))
+        if len(choices) >= max_choices:
             break
-    if not found:
+    if not choices:
         return False
-    node, victims = max(found, key=lambda candidate: _rank(*candidate))
+    node, victims = max(choices, key=lambda choice: _rank_node(*choice))
     for victim in victims:
         statement.evict(victim, REASON, task)
-    evicted = any(not victim.request.empty for victim in victims)
-    return statement.pipeline(task, node, evicted=evicted)
+    freed_resources = any(not victim.request.empty for victim in victims)
+    return statement.pipeline(task, node, evicted=freed_resources)
 
 
-def _candidates_sought(nodes: int, arguments: Arguments) -> int:
-    share = nodes * arguments.integer("minCandidateNodesPercentage", 10) // 100
-    least = arguments.integer("minCandidateNodesAbsolute", 1)
-    return min(max(share, least), arguments.integer("maxCandidateNodesAbsolute", 100))
+def _max_candidate_nodes(node_count: int, arguments: Arguments) -> int:
+    """Return after how many successful dry runs the search stops. The defaults are Volcano's."""
+    by_percentage = node_count * arguments.integer("minCandidateNodesPercentage", 10) // 100
+    minimum = arguments.integer("minCandidateNodesAbsolute", 1)
+    maximum = arguments.integer("maxCandidateNodesAbsolute", 100)
+    return min(max(by_percentage, minimum), maximum)
 
 
-def _victims_on(
+def _dry_run_victims(
     session: Session, task: Task, node: NodeInfo, victims: Sequence[Task]
 ) -> list[Task]:
     """Return the victims that must be evicted for the task to fit the node.
 
     The most important victim comes first. The list is empty if the task fits without evictions, or
-    if it does not fit even after all victims are evicted.
+    if it does not fit even after all victims are evicted. This is a dry run: it evicts in the
+    session, but undoes every eviction before it returns.
     """
     heap = session.victims_in_order(task, victims)
-    # Evictions change the order of jobs, which upstream's dry run does not.
+    # Fix the order first. Evictions here change the order of jobs, but those of upstream's dry run
+    # do not.
     ordered = [heap.pop() for _ in victims]
-    away = {}
-    possible = False
+
+    # Evict the least important victims until the task fits. Each eviction has its own Statement,
+    # so that it can be undone alone.
+    evictions: dict[str, Statement] = {}
+    can_fit = False
     for victim in ordered:
-        away[victim.uid] = Statement(session)
-        away[victim.uid].evict(victim, REASON)
-        if possible := _fits(session, task, node):
+        evictions[victim.uid] = Statement(session)
+        evictions[victim.uid].evict(victim, REASON)
+        can_fit = _fits_in_dry_run(session, task, node)
+        if can_fit:
             break
 
-    def back(victim: Task) -> None:
+    def put_back(victim: Task) -> None:
+        # A plain `discard` would leave marks: it sets `victim.last`, and it may not return the pod
+        # to the view of the node that the filters read.
         last = victim.last
-        away.pop(victim.uid).discard()
+        evictions.pop(victim.uid).discard()
         victim.last = last
         session.kube.restore(victim.view, node.name)
 
+    # Put the victims back, the most important first. Evict again those that are in the way.
     needed = []
-    for victim in reversed(ordered[: len(away)]):
-        if not possible:
-            back(victim)
-            continue
-        trial = away[victim.uid]
-        back(victim)
-        if not _fits(session, task, node):
-            away[victim.uid] = trial
-            trial.evict(victim, REASON)
+    for victim in reversed(ordered[: len(evictions)]):
+        statement = evictions[victim.uid]
+        put_back(victim)
+        if can_fit and not _fits_in_dry_run(session, task, node):
+            evictions[victim.uid] = statement
+            statement.evict(victim, REASON)
             needed.append(victim)
     for victim in needed:
-        back(victim)
+        put_back(victim)
     return needed
 
 
-def _fits(session: Session, task: Task, node: NodeInfo) -> bool:
+def _fits_in_dry_run(session: Session, task: Task, node: NodeInfo) -> bool:
+    """Return whether the task fits its queue and the node, with the filters prepared anew."""
     return (
         task.job is not None
         and session.allocatable(session.queues[task.job.queue], task) is None
@@ -287,7 +319,7 @@ def _fits(session: Session, task: Task, node: NodeInfo) -> bool:
     )
 
 
-def _rank(node: NodeInfo, victims: Sequence[Task]) -> tuple[float, ...]:
+def _rank_node(node: NodeInfo, victims: Sequence[Task]) -> tuple[float, ...]:
     """Return a sort key for choosing the node to preempt on. The highest key is best.
 
     Volcano uses the criteria of kube-scheduler's pickOneNodeForPreemption, except that it ignores

@@ -1,4 +1,9 @@
-"""The reclaim action, in which starving jobs evict pods of queues that exceed their share.
+"""Volcano's reclaim action, in which a queue takes back its share by evicting other queues' pods.
+
+Volcano calls a PodGroup a "job" and a pod a "task". A job may reclaim if the plugins call it
+"starving", typically because fewer than `minMember` of its tasks have a node, and if its queue is
+still within its share. Evictions are tentative steps in a `Statement`, a transaction that is undone
+unless it makes enough room for the job to start.
 
 Upstream: pkg/scheduler/actions/reclaim/reclaim.go (v1.15).
 Differences: network topologies and sub-jobs are not modelled.
@@ -15,6 +20,7 @@ from kschedx.replay.schedulers.volcano.session import Session
 from kschedx.replay.schedulers.volcano.statement import Statement
 
 REASON: Final = "reclaim"
+"""The name of this action, which is also the reason recorded for its evictions."""
 
 
 def reclaim(session: Session) -> None:
@@ -31,23 +37,28 @@ def reclaim(session: Session) -> None:
             continue
         while agenda.jobs[queue.name]:
             job = agenda.next_job(queue.name)
-            _reclaim(session, search, job, agenda.tasks[job.key])
+            _reclaim_for_job(session, search, job, agenda.tasks[job.key])
 
 
-def _reclaim(session: Session, search: NodeSearch, job: JobInfo, tasks: Heap[Task]) -> None:
+def _reclaim_for_job(session: Session, search: NodeSearch, job: JobInfo, tasks: Heap[Task]) -> None:
+    """Evict pods of other queues for these tasks. Undo it all unless the job can then start."""
     statement = Statement(session)
     queue = session.queues[job.queue]
     while session.job_starving(job) and tasks:
         task = tasks.pop()
-        if (
+        # The two calls return a reason against the task, or None if there is none.
+        may_reclaim = (
             not task.never_preempts
             and session.preemptive(queue, task) is None
             and session.pre_predicate(task) is None
-        ):
-            nodes, _ = search.find_nodes(task, session.resolvable_nodes(task))
-            for node in nodes:
-                if _reclaim_on(session, statement, task, node):
-                    break
+        )
+        if not may_reclaim:
+            continue
+        nodes, _ = search.find_nodes(task, session.resolvable_nodes(task))
+        # Unlike preempt, reclaim does not score the nodes. It takes the first one that works.
+        for node in nodes:
+            if _reclaim_on_node(session, statement, task, node):
+                break
     statement.commit_if_pipelined(job)
 
 
@@ -57,31 +68,37 @@ def may_evict(session: Session, reclaimer: Task, victim: Task) -> bool:
     It must be running, be preemptable, and belong to another queue that is `reclaimable`. Plugins
     are consulted separately.
     """
-    job = victim.job
+    victim_job = victim.job
     reclaimer_job = reclaimer.job
     return (
-        job is not None
+        victim_job is not None
         and reclaimer_job is not None
         and victim.status is TaskStatus.RUNNING
         and victim.preemptable
-        and job.queue != reclaimer_job.queue
-        and session.queues[job.queue].spec.reclaimable
+        and victim_job.queue != reclaimer_job.queue
+        and session.queues[victim_job.queue].spec.reclaimable
     )
 
 
-def _reclaim_on(session: Session, statement: Statement, task: Task, node: NodeInfo) -> bool:
-    pool = [candidate for candidate in node.tasks.values() if may_evict(session, task, candidate)]
-    if not pool:
+def _reclaim_on_node(session: Session, statement: Statement, task: Task, node: NodeInfo) -> bool:
+    """Evict pods of other queues until the task fits the node, and reserve the room for it.
+
+    On success, add the steps to `statement` and return True. Otherwise, undo them.
+    """
+    candidates = [
+        candidate for candidate in node.tasks.values() if may_evict(session, task, candidate)
+    ]
+    if not candidates:
         return False
-    victims = session.victims("reclaimable", task, pool)
+    victims = session.victims("reclaimable", task, candidates)
     if not node.fits_without(task.request, victims):
         return False
     available = node.future_idle
     trial = Statement(session)
     evicted = False
-    heap = session.victims_in_order(task, victims)
-    while heap and not task.request.within(available):
-        victim = heap.pop()
+    remaining_victims = session.victims_in_order(task, victims)
+    while remaining_victims and not task.request.within(available):
+        victim = remaining_victims.pop()
         trial.evict(victim, REASON, task)
         available.add(victim.request)
         evicted = True

@@ -1,4 +1,9 @@
-"""The plugins that admit jobs to a queue: overcommit up to a factor, and sla after a time limit.
+"""Volcano's plugins overcommit and sla, which decide whether a job is admitted to its queue.
+
+A "job" is a PodGroup, and its pods are placed only after it is admitted (phase Inqueue). overcommit
+refuses a job if the cluster has no room for its `minResources`. sla admits a job that has waited
+too long. Each votes in `job_enqueueable`: True admits, False abstains, and a `Cause` refuses and
+says why.
 
 Upstream: pkg/scheduler/plugins/overcommit/overcommit.go, sla/sla.go (v1.15).
 Differences: none.
@@ -18,6 +23,7 @@ from kschedx.replay.schedulers.volcano.resources import Resources
 from kschedx.replay.schedulers.volcano.world import SessionState
 
 _DEFAULT_FACTOR: Final = 1.2
+"""Volcano's default for `overcommit-factor`. It also replaces a configured factor below 1."""
 
 
 class Overcommit(VolcanoPlugin):
@@ -29,25 +35,29 @@ class Overcommit(VolcanoPlugin):
         super().__init__(arguments, world)
         factor = arguments.number("overcommit-factor", _DEFAULT_FACTOR)
         self._idle = world.total.times(factor if factor >= 1 else _DEFAULT_FACTOR)
+        """The cluster's resources times the factor, minus what the pods on the nodes request."""
         for node in world.nodes.values():
             self._idle.sub(node.used)
         self._inqueue = Resources()
+        """The resources that are promised to the jobs that were already admitted."""
         for job in world.jobs.values():
             if job.min_resources is None:
                 continue
             if job.phase == "Inqueue":
                 self._inqueue.add(job.without_gated(job.min_resources))
             elif job.phase == "Running" and job.count(HOLDING) >= job.min_available:
-                self._inqueue.add(job.without_gated(job.min_resources.exceeding(job.allocated)))
+                # A running job keeps its claim on the part of minResources that it does not use.
+                unused = job.min_resources.exceeding(job.allocated)
+                self._inqueue.add(job.without_gated(unused))
 
     def job_enqueueable(self, job: JobInfo) -> Cause | bool:
-        asked = job.min_resources
-        if asked is None:
+        requested = job.min_resources
+        if requested is None:
             return True
-        names = self._inqueue.plus(asked).lacking(self._idle, asked)
-        if not names:
+        lacking = self._inqueue.plus(requested).lacking(self._idle, requested)
+        if not lacking:
             return True
-        return ClusterOvercommitted(shortages(names, asked, self._inqueue, self._idle))
+        return ClusterOvercommitted(shortages(lacking, requested, self._inqueue, self._idle))
 
     def job_enqueued(self, job: JobInfo) -> None:
         if job.min_resources is not None:
@@ -68,31 +78,38 @@ class Sla(VolcanoPlugin):
 
     def __init__(self, arguments: Arguments, world: SessionState) -> None:
         super().__init__(arguments, world)
-        self._common = _waiting_seconds(arguments.text(WAITING_TIME))
-        self._now = _seconds_of(world.cluster.snapshot.taken_at)
+        self._default_waiting_seconds = _waiting_seconds(arguments.text(WAITING_TIME))
+        """The maximum waiting time in seconds for jobs that set none; None for no limit."""
+        self._now = _parse_timestamp(world.cluster.snapshot.taken_at)
 
-    def _due(self, job: JobInfo) -> float | None:
+    def _deadline(self, job: JobInfo) -> float | None:
         """Return the time at which the job's waiting time runs out, or None if it has no limit."""
-        of_job = _waiting_seconds(job.group.metadata.annotations.get(WAITING_TIME, ""))
-        limit = of_job if of_job is not None else self._common
-        return None if limit is None else (_seconds_of(job.created) or 0.0) + limit
+        limit = _waiting_seconds(job.group.metadata.annotations.get(WAITING_TIME, ""))
+        if limit is None:
+            limit = self._default_waiting_seconds
+        if limit is None:
+            return None
+        created = _parse_timestamp(job.created) or 0.0
+        return created + limit
 
     def job_order(self, left: JobInfo, right: JobInfo) -> float:
-        one = self._due(left)
-        other = self._due(right)
-        if one is None or other is None:
-            return (one is None) - (other is None)
-        return one - other
+        """Put the earlier deadline first, and a job with a deadline before a job without one."""
+        left_deadline = self._deadline(left)
+        right_deadline = self._deadline(right)
+        if left_deadline is None or right_deadline is None:
+            return (left_deadline is None) - (right_deadline is None)
+        return left_deadline - right_deadline
 
-    def _waited(self, job: JobInfo) -> bool:
-        due = self._due(job)
-        return due is not None and self._now is not None and self._now >= due
+    def _is_overdue(self, job: JobInfo) -> bool:
+        deadline = self._deadline(job)
+        return deadline is not None and self._now is not None and self._now >= deadline
 
     def job_enqueueable(self, job: JobInfo) -> Cause | bool:
-        return self._waited(job)
+        return self._is_overdue(job)
 
     def job_pipelined(self, job: JobInfo) -> bool | None:
-        return self._waited(job) or None
+        """Vote that an overdue job keeps the room that it has found so far; otherwise abstain."""
+        return self._is_overdue(job) or None
 
 
 def _waiting_seconds(text: str) -> float | None:
@@ -100,9 +117,9 @@ def _waiting_seconds(text: str) -> float | None:
     return parse_seconds(text) or None
 
 
-def _seconds_of(moment: str | None) -> float | None:
+def _parse_timestamp(timestamp: str | None) -> float | None:
     """Convert a timestamp such as "2026-01-01T00:00:00Z" to seconds, or None if invalid."""
     try:
-        return datetime.fromisoformat(moment).timestamp() if moment else None
+        return datetime.fromisoformat(timestamp).timestamp() if timestamp else None
     except ValueError:
         return None

@@ -1,4 +1,9 @@
-"""The plugins that order jobs and choose victims: priority, gang, drf and conformance.
+"""Volcano's plugins that order jobs and choose victims: priority, gang, drf and conformance.
+
+Volcano calls a PodGroup a "job" and a pod a "task". A method that ends in `_order` returns a
+negative number if `left` goes first. `preemptable` (within a queue) and `reclaimable` (across
+queues) return the candidates that the plugin allows to be evicted. A "starving" job may evict
+others. The base class `VolcanoPlugin` documents all callbacks.
 
 Upstream: pkg/scheduler/plugins/{priority,gang,drf,conformance} (v1.15).
 Differences: gang's sub-jobs and drf's hierarchical mode are not modelled.
@@ -16,6 +21,11 @@ from kschedx.replay.schedulers.volcano.plugin import VolcanoPlugin
 from kschedx.replay.schedulers.volcano.resources import Resources, largest_share
 from kschedx.replay.schedulers.volcano.world import SessionState
 
+_PLACED_OR_PIPELINED: Final = (*READY, TaskStatus.PIPELINED)
+"""The statuses of tasks that have a node, or are "pipelined" and so have room reserved on one."""
+_VALID_STATUSES: Final = (*_PLACED_OR_PIPELINED, TaskStatus.PENDING)
+"""The statuses of tasks that count towards their job's minimum, or may still come to count."""
+
 
 class Priority(VolcanoPlugin):
     """The plugin that orders jobs and tasks, and picks victims, by priority."""
@@ -32,18 +42,16 @@ class Priority(VolcanoPlugin):
         return [victim for victim in candidates if self._outranks(preemptor, victim)]
 
     def _outranks(self, preemptor: Task, victim: Task) -> bool:
-        job = preemptor.job
-        other = victim.job
-        if job is None or other is None or job is other:
+        """Compare the priorities of the two jobs, or those of the tasks within a single job."""
+        preemptor_job = preemptor.job
+        victim_job = victim.job
+        if preemptor_job is None or victim_job is None or preemptor_job is victim_job:
             return victim.priority < preemptor.priority
-        return other.priority < job.priority
+        return victim_job.priority < preemptor_job.priority
 
     def job_starving(self, job: JobInfo) -> bool:
-        return job.count(_PLANNED) < len(job.tasks)
-
-
-_PLANNED: Final = (*READY, TaskStatus.PIPELINED)
-_VALID: Final = (*_PLANNED, TaskStatus.PENDING)
+        """Return whether any task of the job still lacks a node or reserved room."""
+        return job.count(_PLACED_OR_PIPELINED) < len(job.tasks)
 
 
 class Gang(VolcanoPlugin):
@@ -52,37 +60,42 @@ class Gang(VolcanoPlugin):
     name: ClassVar[str] = "gang"
 
     def job_valid(self, job: JobInfo) -> Cause | None:
-        role = job.lacking_role(_VALID)
+        """Return a cause if the job, or one of its roles, has fewer pods than its minimum."""
+        role = job.lacking_role(_VALID_STATUSES)
         if role is not None:
-            pods = sum(task.role == role for task in job.tasks.values())
-            return TooFewPods(pods, job.role_min[role], role)
-        valid = job.count(_VALID)
-        return TooFewPods(valid, job.min_available) if valid < job.min_available else None
+            pod_count = sum(task.role == role for task in job.tasks.values())
+            return TooFewPods(pod_count, job.role_min[role], role)
+        valid_count = job.count(_VALID_STATUSES)
+        if valid_count < job.min_available:
+            return TooFewPods(valid_count, job.min_available)
+        return None
 
     def job_order(self, left: JobInfo, right: JobInfo) -> float:
+        """Put a job that has not reached its minimum before a job that has."""
         return left.ready - right.ready
 
     def job_ready(self, job: JobInfo) -> bool:
         return job.ready and job.lacking_role(READY, best_effort_too=True) is None
 
     def job_pipelined(self, job: JobInfo) -> bool:
-        enough = job.count(_PLANNED) + job.pending_best_effort >= job.min_available
-        return enough and job.lacking_role(_PLANNED, best_effort_too=True) is None
+        """Return whether the job and its roles reach their minimums, counting pipelined tasks."""
+        enough = job.count(_PLACED_OR_PIPELINED) + job.pending_best_effort >= job.min_available
+        return enough and job.lacking_role(_PLACED_OR_PIPELINED, best_effort_too=True) is None
 
     def job_starving(self, job: JobInfo) -> bool:
-        return job.count(_PLANNED) < job.min_available
+        return job.count(_PLACED_OR_PIPELINED) < job.min_available
 
     def preemptable(self, preemptor: Task, candidates: Sequence[Task]) -> list[Task]:
         """Return the candidates that can be evicted while their jobs keep enough pods."""
-        left: dict[str, int] = {}
+        remaining_by_job: dict[str, int] = {}
         victims = []
         for victim in candidates:
             job = victim.job
             if job is None:
                 continue
-            ready = left.get(job.key, job.ready_count)
-            if ready > job.min_available:
-                left[job.key] = ready - 1
+            remaining = remaining_by_job.get(job.key, job.ready_count)
+            if remaining > job.min_available:
+                remaining_by_job[job.key] = remaining - 1
                 victims.append(victim)
         return victims
 
@@ -90,22 +103,29 @@ class Gang(VolcanoPlugin):
         return self.preemptable(reclaimer, candidates)
 
 
-_EQUAL: Final = 0.000001
+_SHARE_TOLERANCE: Final = 0.000001
+"""The difference up to which drf treats two shares as equal."""
 
 
 class Drf(VolcanoPlugin):
-    """The plugin that orders jobs and picks victims by their dominant resource share."""
+    """The plugin that orders jobs and picks victims by dominant resource fairness (DRF).
+
+    A job's share is the largest fraction that it holds of any one resource of the cluster. The job
+    with the smaller share goes first.
+    """
 
     name: ClassVar[str] = "drf"
 
     def __init__(self, arguments: Arguments, world: SessionState) -> None:
         super().__init__(arguments, world)
-        self._names = world.total.names
+        self._resource_names = world.total.names
         self._allocated = {key: job.allocated.copy() for key, job in world.jobs.items()}
-        self._shares = {key: self._share(allocated) for key, allocated in self._allocated.items()}
+        self._shares = {
+            key: self._dominant_share(allocated) for key, allocated in self._allocated.items()
+        }
 
-    def _share(self, allocated: Resources) -> float:
-        return largest_share(allocated, self.world.total, self._names)
+    def _dominant_share(self, allocated: Resources) -> float:
+        return largest_share(allocated, self.world.total, self._resource_names)
 
     def job_order(self, left: JobInfo, right: JobInfo) -> float:
         return self._shares[left.key] - self._shares[right.key]
@@ -118,36 +138,42 @@ class Drf(VolcanoPlugin):
         """
         if preemptor.job is None:
             return []
-        share = self._share(self._allocated[preemptor.job.key].plus(preemptor.request))
-        left: dict[str, Resources] = {}
+        preemptor_share = self._dominant_share(
+            self._allocated[preemptor.job.key].plus(preemptor.request)
+        )
+        remaining_by_job: dict[str, Resources] = {}
         victims = []
         for victim in candidates:
             if victim.job is None:
                 continue
             key = victim.job.key
-            rest = left.setdefault(key, self._allocated[key].copy())
-            rest.sub(victim.request)
-            other = self._share(rest)
-            if share < other or abs(share - other) <= _EQUAL:
+            remaining = remaining_by_job.setdefault(key, self._allocated[key].copy())
+            # As upstream, a candidate is subtracted even if it is not chosen below.
+            remaining.sub(victim.request)
+            victim_share = self._dominant_share(remaining)
+            if (
+                preemptor_share < victim_share
+                or abs(preemptor_share - victim_share) <= _SHARE_TOLERANCE
+            ):
                 victims.append(victim)
         return victims
 
     def allocated(self, task: Task) -> bool:
         if task.job is not None:
             self._allocated[task.job.key].add(task.request)
-            self._update(task.job)
+            self._update_share(task.job)
         return True
 
     def deallocated(self, task: Task) -> None:
         if task.job is not None:
             self._allocated[task.job.key].sub(task.request)
-            self._update(task.job)
+            self._update_share(task.job)
 
-    def _update(self, job: JobInfo) -> None:
-        self._shares[job.key] = self._share(self._allocated[job.key])
+    def _update_share(self, job: JobInfo) -> None:
+        self._shares[job.key] = self._dominant_share(self._allocated[job.key])
 
 
-_SYSTEM: Final = "kube-system"
+_SYSTEM_NAMESPACE: Final = "kube-system"
 
 
 class Conformance(VolcanoPlugin):
@@ -159,7 +185,7 @@ class Conformance(VolcanoPlugin):
         return [
             victim
             for victim in candidates
-            if victim.view.namespace != _SYSTEM
+            if victim.view.namespace != _SYSTEM_NAMESPACE
             and victim.view.pod.spec.priority_class_name not in SYSTEM_PRIORITIES
         ]
 

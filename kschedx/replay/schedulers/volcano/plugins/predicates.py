@@ -1,4 +1,9 @@
-"""predicates: kube-scheduler's filters, apart from the one for resources.
+"""Volcano's predicates plugin, which checks a task (a pod) against a node.
+
+It runs most of kube-scheduler's own filter plugins, such as those for taints and affinity. The
+filter for resources is not among them, because Volcano's actions check resources themselves.
+`pre_predicate` prepares a "state" for each filter once per task, and `predicate` then checks each
+node with these states.
 
 Upstream: pkg/scheduler/plugins/predicates/predicates.go (v1.15), with the filters of Kubernetes
 1.36.
@@ -29,7 +34,7 @@ from kschedx.replay.schedulers.volcano.nodes import NodeInfo
 from kschedx.replay.schedulers.volcano.plugin import VolcanoPlugin
 from kschedx.replay.schedulers.volcano.world import SessionState
 
-_STABLE: Final[tuple[tuple[Any, str], ...]] = (
+_STABLE_FILTERS: Final[tuple[tuple[Any, str], ...]] = (
     (NodeUnschedulable, ""),
     (NodeAffinity, "predicate.NodeAffinityEnable"),
     (TaintToleration, "predicate.TaintTolerationEnable"),
@@ -38,7 +43,7 @@ _STABLE: Final[tuple[tuple[Any, str], ...]] = (
 
 Each is paired with the plugin argument that enables it, or with "" if it always runs.
 """
-_OTHERS: Final[tuple[tuple[Any, str], ...]] = (
+_OTHER_FILTERS: Final[tuple[tuple[Any, str], ...]] = (
     (NodePorts, "predicate.NodePortsEnable"),
     (InterPodAffinity, "predicate.PodAffinityEnable"),
     (NodeVolumeLimits, "predicate.NodeVolumeLimitsEnable"),
@@ -46,6 +51,7 @@ _OTHERS: Final[tuple[tuple[Any, str], ...]] = (
     (PodTopologySpread, "predicate.PodTopologySpreadEnable"),
     (VolumeBinding, "predicate.VolumeBindingEnable"),
 )
+"""The filters that run afterwards, each with the plugin argument that enables it."""
 
 
 class Predicates(VolcanoPlugin):
@@ -63,65 +69,77 @@ class Predicates(VolcanoPlugin):
                 if not switch or arguments.boolean(switch, default=True)
             ]
 
-        self._stable = enabled_plugins(_STABLE)
-        self._others = enabled_plugins(_OTHERS)
-        self._reserves = any(plugin.name == VolumeBinding.name for plugin in self._others)
-        self._of_node = {
+        self._stable_filters = enabled_plugins(_STABLE_FILTERS)
+        self._other_filters = enabled_plugins(_OTHER_FILTERS)
+        self._binds_volumes = any(
+            plugin.name == VolumeBinding.name for plugin in self._other_filters
+        )
+        """Whether VolumeBinding is enabled, with which Volcano also scores and reserves volumes."""
+        self._node_local_filters = {
             plugin.name
-            for plugin in (*self._stable, *self._others)
+            for plugin in (*self._stable_filters, *self._other_filters)
             if isinstance(plugin, NodeFilter)
         }
+        """The names of the filters that read only the task and the node being checked."""
         self._states: dict[str, dict[str, Any]] = {}
         """The prepared state of each applicable filter, by task UID and then by filter name."""
 
     def pre_predicate(self, task: Task) -> PluginResult | None:
-        states = self._states[task.uid] = {}
-        for plugin in (*self._stable, *self._others):
-            known = plugin.prepare(task.view, self.world.kube)
-            if known.rejects:
-                return PluginResult(plugin.name, known.rejects)
-            if not known.skip:
-                states[plugin.name] = known.state
+        """Prepare each filter for the task. Return a verdict if a filter rejects all nodes."""
+        states: dict[str, Any] = {}
+        self._states[task.uid] = states
+        for plugin in (*self._stable_filters, *self._other_filters):
+            prepared = plugin.prepare(task.view, self.world.kube)
+            if prepared.rejects:
+                return PluginResult(plugin.name, prepared.rejects)
+            if not prepared.skip:
+                states[plugin.name] = prepared.state
         return None
 
     def shape(self, task: Task) -> Hashable | None:
+        """Return a cache key for the task's results, or None if they depend on other nodes."""
         states = self._states.get(task.uid)
-        if states is None or not self._of_node.issuperset(states):
+        if states is None or not self._node_local_filters.issuperset(states):
             return None
         return tuple(states.items())
 
     def predicate(self, task: Task, node: NodeInfo) -> tuple[PluginResult, ...]:
+        """Return a verdict for each filter that rejects the node; empty if the task may run there.
+
+        The checks end at the first rejection that evicting pods cannot resolve.
+        """
         view = self.world.kube.nodes[node.name]
-        found = []
+        verdicts = []
         if node.max_tasks <= len(view.pods):
-            found.append(PluginResult(self.name, (TooManyPods(len(view.pods), node.max_tasks),)))
+            verdicts.append(PluginResult(self.name, (TooManyPods(len(view.pods), node.max_tasks),)))
         states = self._states.get(task.uid)
-        for plugin in self._stable:
-            if states is None:
-                known = plugin.prepare(task.view, self.world.kube)
-                state = known.state
-                applies = not known.skip
+        for plugin in self._stable_filters:
+            if states is None:  # `pre_predicate` has not run, but these filters work without it
+                prepared = plugin.prepare(task.view, self.world.kube)
+                state = prepared.state
+                applies = not prepared.skip
             else:
                 state = states.get(plugin.name)
                 applies = plugin.name in states
             causes = tuple(plugin.filter(state, view)) if applies else ()
             if causes:
-                return (*found, PluginResult(plugin.name, causes))
+                return (*verdicts, PluginResult(plugin.name, causes))
         if states is None:
             # Upstream's other filters fail without what pre_predicate prepares.
-            return (*found, PluginResult(self.name, ()))
-        for plugin in self._others:
+            return (*verdicts, PluginResult(self.name, ()))
+        for plugin in self._other_filters:
             if plugin.name not in states:
                 continue
             causes = tuple(plugin.filter(states[plugin.name], view))
             if causes:
                 verdict = PluginResult(plugin.name, causes)
-                found.append(verdict)
+                verdicts.append(verdict)
                 if verdict.outcome is FilterResult.UNRESOLVABLE:
                     break
-        return tuple(found)
+        return tuple(verdicts)
 
     def uniform_score(self, task: Task) -> float | None:
+        """Return 0, as this plugin adds no score; None if `batch_node_order` could fail."""
         return 0.0 if task.uid in self._states else None
 
     def batch_node_order(self, task: Task, nodes: Sequence[NodeInfo]) -> Mapping[str, float]:
@@ -129,14 +147,15 @@ class Predicates(VolcanoPlugin):
 
         The real Volcano computes volume scores in this callback, and fails for such a task.
         """
-        if self._reserves and task.uid not in self._states:
+        if self._binds_volumes and task.uid not in self._states:
             raise CycleError("scoring volumes: not found")
         return {}
 
     def allocated(self, task: Task) -> bool:
-        # Reserving volumes fails for a task that was never prepared. A pod whose eviction is undone
-        # is such a task: it stays out of the nodes that Kubernetes' plugins see.
-        if self._reserves and task.uid not in self._states:
+        """Add the task to the cluster that the filters read. Return False if that fails."""
+        # In Volcano, reserving volumes fails for a task for which `pre_predicate` never ran. This
+        # happens to a running pod whose eviction is undone, so the filters no longer see that pod.
+        if self._binds_volumes and task.uid not in self._states:
             return False
         self.world.kube.place(task.view, task.node)
         return True

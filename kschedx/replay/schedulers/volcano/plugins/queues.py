@@ -1,7 +1,10 @@
-"""The plugins that share the cluster among queues, and their accounting.
+"""Volcano's plugins proportion and capacity, which share the cluster among queues.
 
-proportion shares it by weight, and unused shares go to the other queues. With capacity, each queue
-has the share in its `deserved` field, and may borrow up to the limit in its `capability` field.
+They explain why a job (PodGroup) or task (pod) waits although nodes are free: its queue has used up
+its "deserved" share. proportion computes the shares from the queues' weights, and gives unused
+shares to the other queues. With capacity, each queue has the share in its `deserved` field, and may
+borrow up to the limit in its `capability` field. The base class `VolcanoPlugin` documents the
+callbacks.
 
 Upstream: pkg/scheduler/plugins/proportion/proportion.go, capacity/capacity.go (v1.15).
 Differences: hierarchical queues are not modelled.
@@ -35,37 +38,43 @@ from kschedx.replay.schedulers.volcano.world import OPEN, SessionState
 class QueueAccount:
     """The resource totals of one Volcano queue."""
 
-    def __init__(self, queue: Queue, jobs: Sequence[JobInfo], others_left: Resources) -> None:
+    def __init__(self, queue: Queue, jobs: Sequence[JobInfo], unguaranteed: Resources) -> None:
         """Add up the resources of the queue's jobs, and compute the queue's limit.
 
-        `others_left` is the cluster's total resources minus the guarantees of all queues.
+        `unguaranteed` is the cluster's total resources minus the guarantees of all queues.
         """
         self.queue = queue
         self.has_jobs = bool(jobs)
         self.guarantee = Resources.of(queue.spec.guarantee.resource)
-        self.at_most = others_left.plus(self.guarantee)
+        self.at_most = unguaranteed.plus(self.guarantee)
+        """The queue's hard limit: all that is not guaranteed to others, up to its `capability`."""
         if queue.spec.capability:
             limit = Resources.of(queue.spec.capability)
+            # A capability that leaves out cpu or memory, or sets it to 0, does not limit it.
             limit.cpu = limit.cpu if limit.cpu > 0 else math.inf
             limit.memory = limit.memory if limit.memory > 0 else math.inf
             self.at_most.cap_at(limit, missing_is_zero=False)
         self.deserved = Resources()
+        """The queue's fair share of the cluster, which the plugin fills in."""
         self.allocated = Resources()
+        """The requests of the queue's tasks that have a node."""
         self.request = Resources()
+        """What the queue would like to have: `allocated` plus the requests of pending tasks."""
         self.inqueue = Resources()
+        """The part of the admitted jobs' minResources that they do not use yet."""
         self.elastic = Resources()
+        """What the queue's jobs hold beyond their minResources."""
         self.share = 0.0
+        """`allocated` divided by `deserved`, for the resource where that is highest."""
         for job in jobs:
             self.allocated.add(job.allocated)
             self.request.add(job.allocated)
             for task in job.by_status[TaskStatus.PENDING].values():
                 self.request.add(task.request)
             self.elastic.add(job.elastic)
-            if job.min_resources is not None and (
-                job.phase == "Inqueue"
-                or (job.phase == "Running" and job.count(HOLDING) >= job.min_available)
-            ):
-                self.inqueue.add(job.without_gated(job.min_resources.exceeding(job.allocated)))
+            if job.min_resources is not None and _keeps_min_resources(job):
+                unused = job.min_resources.exceeding(job.allocated)
+                self.inqueue.add(job.without_gated(unused))
 
     def admits(self, job: JobInfo) -> Cause | bool:
         """Return True if the queue admits the job, or else the cause of the rejection.
@@ -74,15 +83,22 @@ class QueueAccount:
         """
         if self.queue.status.state != OPEN:
             return QueueNotOpen(self.queue.name, self.queue.status.state)
-        asked = job.min_resources
-        if asked is None:
+        requested = job.min_resources
+        if requested is None:
             return True
         taken = self.allocated.plus(self.inqueue)
-        taken.sub(self.elastic)
-        names = taken.plus(asked).lacking(self.at_most, asked)
-        if not names:
+        taken.sub(self.elastic)  # what jobs hold beyond their minimum does not keep a new job out
+        lacking = taken.plus(requested).lacking(self.at_most, requested)
+        if not lacking:
             return True
-        return QueueFull(self.queue.name, shortages(names, asked, taken, self.at_most))
+        return QueueFull(self.queue.name, shortages(lacking, requested, taken, self.at_most))
+
+
+def _keeps_min_resources(job: JobInfo) -> bool:
+    """Return whether the job's minResources are set aside for it in its queue."""
+    if job.phase == "Inqueue":
+        return True
+    return job.phase == "Running" and job.count(HOLDING) >= job.min_available
 
 
 class QueuePlugin(VolcanoPlugin):
@@ -93,7 +109,7 @@ class QueuePlugin(VolcanoPlugin):
 
     def __init__(self, arguments: Arguments, world: SessionState) -> None:
         super().__init__(arguments, world)
-        self.accounts = _accounts(world)
+        self.accounts = _create_accounts(world)
 
     def update_share(self, account: QueueAccount) -> None:
         account.share = largest_share(account.allocated, account.deserved)
@@ -106,17 +122,18 @@ class QueuePlugin(VolcanoPlugin):
             self.accounts[job.queue].inqueue.add(job.without_gated(job.min_resources))
 
     def allocatable(self, queue: Queue, task: Task) -> Cause | None:
+        """Return why the task would take its queue over its limit, or None if there is room."""
         if queue.status.state != OPEN:
             return QueueNotOpen(queue.name, queue.status.state)
         account = self.accounts[queue.name]
-        asked = task.request
+        requested = task.request
         limit = account.at_most if self.lends else account.deserved
-        names = account.allocated.plus(asked).lacking(limit, asked)
-        if not names:
+        lacking = account.allocated.plus(requested).lacking(limit, requested)
+        if not lacking:
             return None
-        numbers = shortages(names, asked, account.allocated, limit)
-        capped = all(limit.get(name) >= account.at_most.get(name) for name in names)
-        return BeyondDeserved(queue.name, numbers, at_most=capped)
+        amounts = shortages(lacking, requested, account.allocated, limit)
+        is_hard_limit = all(limit.get(name) >= account.at_most.get(name) for name in lacking)
+        return BeyondDeserved(queue.name, amounts, at_most=is_hard_limit)
 
     def allocated(self, task: Task) -> bool:
         if task.job is not None:
@@ -132,27 +149,31 @@ class QueuePlugin(VolcanoPlugin):
             self.update_share(account)
 
 
-def _accounts(world: SessionState) -> dict[str, QueueAccount]:
+def _create_accounts(world: SessionState) -> dict[str, QueueAccount]:
+    """Return a new account for each queue, by queue name."""
     guaranteed = Resources()
     for queue in world.queues.values():
         guaranteed.add(Resources.of(queue.spec.guarantee.resource))
-    left = world.total.exceeding(guaranteed)
-    jobs: dict[str, list[JobInfo]] = {name: [] for name in world.queues}
+    unguaranteed = world.total.exceeding(guaranteed)
+    jobs_by_queue: dict[str, list[JobInfo]] = {name: [] for name in world.queues}
     for job in world.jobs.values():
-        jobs[job.queue].append(job)
+        jobs_by_queue[job.queue].append(job)
     return {
-        name: QueueAccount(world.queues[name], queue_jobs, left)
-        for name, queue_jobs in jobs.items()
+        name: QueueAccount(world.queues[name], queue_jobs, unguaranteed)
+        for name, queue_jobs in jobs_by_queue.items()
     }
 
 
 def shortages(
-    names: Iterable[str], asked: Resources, taken: Resources, limit: Resources
+    names: Iterable[str], requested: Resources, taken: Resources, limit: Resources
 ) -> tuple[QueueShortage, ...]:
-    """Build a Shortage record for each resource in `names`, to show why a queue has no room."""
+    """Build a QueueShortage for each resource in `names`, to show why a queue has no room."""
     return tuple(
         QueueShortage(
-            name, *(unit_amount(name, amounts.get(name)) for amounts in (asked, taken, limit))
+            name,
+            asked=unit_amount(name, requested.get(name)),
+            taken=unit_amount(name, taken.get(name)),
+            limit=unit_amount(name, limit.get(name)),
         )
         for name in names
     )
@@ -165,9 +186,9 @@ class Proportion(QueuePlugin):
 
     def __init__(self, arguments: Arguments, world: SessionState) -> None:
         super().__init__(arguments, world)
-        self._fill(world.total)
+        self._compute_deserved_shares(world.total)
 
-    def _fill(self, total: Resources) -> None:
+    def _compute_deserved_shares(self, total: Resources) -> None:
         """Compute each queue's deserved share.
 
         The remaining resources are divided by weight in rounds, until all queues are satisfied or
@@ -175,30 +196,34 @@ class Proportion(QueuePlugin):
         """
         remaining = total.copy()
         unsatisfied = [account for account in self.accounts.values() if account.has_jobs]
-        while weights := sum(account.queue.spec.weight for account in unsatisfied):
-            before = remaining.copy()
-            grown = Resources()
-            shrunk = Resources()
-            still = []
+        while total_weight := sum(account.queue.spec.weight for account in unsatisfied):
+            remaining_before = remaining.copy()
+            handed_out = Resources()
+            taken_back = Resources()
+            still_unsatisfied = []
             for account in unsatisfied:
-                old = account.deserved.copy()
+                deserved_before = account.deserved.copy()
                 deserved = account.deserved
-                deserved.add(remaining.times(account.queue.spec.weight / weights))
+                # A queue gets its part of the rest, but no more than it may have or asks for, and
+                # no less than its guarantee.
+                deserved.add(remaining.times(account.queue.spec.weight / total_weight))
                 deserved.cap_at(account.at_most, missing_is_zero=False)
                 deserved.cap_at(account.request, missing_is_zero=True)
                 deserved.raise_to(account.guarantee)
-                if not account.request.within(deserved) and not deserved.same(old):
-                    still.append(account)
-                grown.add(deserved.exceeding(old))
-                shrunk.add(old.exceeding(deserved).without_zeros())
-            unsatisfied = still
-            remaining = remaining.plus(shrunk).exceeding(grown)
-            if remaining.empty or remaining.same(before):
+                # A queue drops out once it has all that it asks for, or has stopped growing.
+                if not account.request.within(deserved) and not deserved.same(deserved_before):
+                    still_unsatisfied.append(account)
+                handed_out.add(deserved.exceeding(deserved_before))
+                taken_back.add(deserved_before.exceeding(deserved).without_zeros())
+            unsatisfied = still_unsatisfied
+            remaining = remaining.plus(taken_back).exceeding(handed_out)
+            if remaining.empty or remaining.same(remaining_before):
                 break
         for account in self.accounts.values():
             self.update_share(account)
 
     def queue_order(self, left: Queue, right: Queue) -> float:
+        """Put the higher priority first, and then the queue that uses less of its share."""
         if left.spec.priority != right.spec.priority:
             return right.spec.priority - left.spec.priority
         return self.accounts[left.name].share - self.accounts[right.name].share
@@ -208,19 +233,20 @@ class Proportion(QueuePlugin):
         return account.deserved.within(account.allocated)
 
     def preemptive(self, queue: Queue, task: Task) -> Cause | None:
+        """Let a queue evict other queues' pods only if the task fits within its deserved share."""
         return self.allocatable(queue, task)
 
     def reclaimable(self, reclaimer: Task, candidates: Sequence[Task]) -> list[Task]:
         """Return the candidates whose queues have more than their deserved share."""
-        left: dict[str, Resources] = {}
+        remaining_by_queue: dict[str, Resources] = {}
         victims = []
         for victim in candidates:
             if victim.job is None:
                 continue
             account = self.accounts[victim.job.queue]
-            rest = left.setdefault(victim.job.queue, account.allocated.copy())
-            if not rest.within(account.deserved):
-                rest.sub(victim.request)
+            remaining = remaining_by_queue.setdefault(victim.job.queue, account.allocated.copy())
+            if not remaining.within(account.deserved):
+                remaining.sub(victim.request)
                 victims.append(victim)
         return victims
 
@@ -240,33 +266,42 @@ class Capacity(QueuePlugin):
             self.update_share(account)
 
     def update_share(self, account: QueueAccount) -> None:
-        empty = account.deserved.empty
-        account.share = 1.0 if empty else largest_share(account.allocated, account.deserved)
+        if account.deserved.empty:
+            account.share = 1.0  # a queue that deserves nothing counts as having its whole share
+        else:
+            account.share = largest_share(account.allocated, account.deserved)
 
     def queue_order(self, left: Queue, right: Queue) -> float:
+        """Put the higher priority first, and then the queue that uses less of its share."""
         if left.spec.priority != right.spec.priority:
             return right.spec.priority - left.spec.priority
-        one = self.accounts[left.name]
-        other = self.accounts[right.name]
-        if one.share != other.share:
-            return one.share - other.share
-        return one.deserved.empty - other.deserved.empty
+        left_account = self.accounts[left.name]
+        right_account = self.accounts[right.name]
+        if left_account.share != right_account.share:
+            return left_account.share - right_account.share
+        # On a tie, a queue that deserves nothing goes last.
+        return left_account.deserved.empty - right_account.deserved.empty
 
     def preemptive(self, queue: Queue, task: Task) -> Cause | None:
-        refused = self.allocatable(queue, task)
-        if refused is not None:
-            return refused
+        """Return why the queue may not evict other queues' pods for the task, or None if it may.
+
+        With the task, the queue must stay within its hard limit. It must also stay within its
+        deserved share for at least one of the resources that the task requests.
+        """
+        refusal = self.allocatable(queue, task)
+        if refusal is not None:
+            return refusal
         account = self.accounts[queue.name]
-        asked = task.request
-        then = account.allocated.plus(asked)
-        names = [name for name, value in asked.items() if value > 0 and name != PODS]
+        allocated_with_task = account.allocated.plus(task.request)
+        names = [name for name, value in task.request.items() if value > 0 and name != PODS]
         for name in names:
-            have = then.get(name)
-            limit = account.deserved.get(name)
-            if (have >= TOLERANCE or limit >= TOLERANCE) and have < limit + TOLERANCE:
+            allocated = allocated_with_task.get(name)
+            deserved = account.deserved.get(name)
+            both_are_zero = allocated < TOLERANCE and deserved < TOLERANCE
+            if not both_are_zero and allocated < deserved + TOLERANCE:
                 return None
-        numbers = shortages(names, asked, account.allocated, account.deserved)
-        return BeyondDeserved(queue.name, numbers)
+        amounts = shortages(names, task.request, account.allocated, account.deserved)
+        return BeyondDeserved(queue.name, amounts)
 
     def reclaimable(self, reclaimer: Task, candidates: Sequence[Task]) -> list[Task]:
         """Return the candidates that may be evicted to make room for `reclaimer`.
@@ -274,36 +309,37 @@ class Capacity(QueuePlugin):
         A victim must hold a resource that `reclaimer` needs. Its queue must have more than its
         deserved share, and must not fall below its guarantee.
         """
-        left: dict[str, Resources] = {}
-        wanted = {name for name in reclaimer.request.names if name != PODS}
+        remaining_by_queue: dict[str, Resources] = {}
+        needed_resources = {name for name in reclaimer.request.names if name != PODS}
         victims = []
         heap = self.world.victims_in_order(reclaimer, candidates)
         while heap:
             victim = heap.pop()
-            if victim.job is None or wanted.isdisjoint(victim.request.names):
+            if victim.job is None or needed_resources.isdisjoint(victim.request.names):
                 continue
             account = self.accounts[victim.job.queue]
-            have = left.setdefault(victim.job.queue, account.allocated.copy())
-            if not account.guarantee.within(have.minus(victim.request)):
+            remaining = remaining_by_queue.setdefault(victim.job.queue, account.allocated.copy())
+            if not account.guarantee.within(remaining.minus(victim.request)):
                 continue
-            if _may_take(have, account.deserved, victim.request):
-                have.sub(victim.request)
+            if _may_reclaim(remaining, account.deserved, victim.request):
+                remaining.sub(victim.request)
                 victims.append(victim)
         return victims
 
 
-def _may_take(have: Resources, deserved: Resources, request: Resources) -> bool:
+def _may_reclaim(allocated: Resources, deserved: Resources, request: Resources) -> bool:
     """Return whether a pod may be evicted so that another queue can reclaim its resources.
 
-    `request` is what the pod requests. Its queue holds `have`, and has a share of `deserved`. The
-    result is true if the queue exceeds its share of a resource that the pod requests. It is also
-    true if the share lists none of the pod's resources.
+    `request` is what the pod requests. Its queue holds `allocated`, and has a share of `deserved`.
+    The result is true if the queue exceeds its share of a resource that the pod requests. It is
+    also true if the share lists none of the pod's resources.
     """
     if set(request.names).isdisjoint(deserved.names):
         return True
-    named = [name for name, value in request.items() if value > 0 and name != PODS]
-    return any(
-        have.get(name) > deserved.get(name)
-        for name in named
-        if deserved.get(name) >= TOLERANCE or name in deserved.scalars
-    )
+    for name, value in request.items():
+        if value <= 0 or name == PODS:
+            continue
+        share_lists_resource = deserved.get(name) >= TOLERANCE or name in deserved.scalars
+        if share_lists_resource and allocated.get(name) > deserved.get(name):
+            return True
+    return False

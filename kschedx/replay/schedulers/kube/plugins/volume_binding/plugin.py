@@ -1,5 +1,10 @@
 """VolumeBinding: a node must be able to access bound volumes and to bind the unbound claims.
 
+This plugin explains why a pod's PersistentVolumeClaims keep it off a node. `prepare` finds the
+problems that rule out all nodes, such as a missing claim. `filter` then checks one node, and
+reports for example that a bound volume is in another zone. A "waiting" claim is an unbound claim
+whose StorageClass has the binding mode WaitForFirstConsumer.
+
 Upstream: plugins/volumebinding/volume_binding.go, binder.go (v1.35.4), PreFilter, Filter,
 FindPodVolumes; Score and scorer.go of v1.37.2.
 Differences: all claims that fail for the same reason are reported, whereas upstream stops at the
@@ -50,7 +55,8 @@ from kschedx.replay.schedulers.kube.plugins.volume_binding.claims import (
 from kschedx.replay.schedulers.kube.resource_scoring import utilization_shape
 from kschedx.replay.schedulers.shared.utilization import UtilizationShape
 
-_LOST: Final = "Lost"
+_PHASE_LOST: Final = "Lost"
+"""The phase of a claim whose bound volume no longer exists."""
 DEFAULT_SHAPE: Final = UtilizationShape(((0, 100), (100, 0)))
 """The default function from storage utilization to score.
 
@@ -63,8 +69,12 @@ class PodClaims(Record):
 
     bound: BoundClaims
     waiting: tuple[WaitingClaim, ...]
+    """The unbound claims that get a volume only once the pod has a node."""
     results: dict[str, tuple[Node, list[Cause], ChosenVolumes]] = field(default_factory=dict)
-    """Cached results by node name. Dry runs reuse them, as no other pod affects them."""
+    """A cache of (node, reasons to reject it, volumes chosen there), by node name.
+
+    The dry runs of preemption reuse these results, because they do not depend on other pods.
+    """
 
 
 class VolumeBinding(KubePlugin, ClaimFilter, ScorePlugin):
@@ -78,14 +88,14 @@ class VolumeBinding(KubePlugin, ClaimFilter, ScorePlugin):
 
     @classmethod
     def from_args(cls, args: Mapping[str, Any], release: Release) -> Self:
-        read = read_args(VolumeBindingArgs, cls.name, args)
-        if read.bind_timeout_seconds < 0:
+        settings = read_args(VolumeBindingArgs, cls.name, args)
+        if settings.bind_timeout_seconds < 0:
             raise unusable_args(cls.name, "bindTimeoutSeconds is negative")
-        if not read.shape:
+        if not settings.shape:
             return cls(release)
         if not release.enabled("StorageCapacityScoring"):
             raise unusable_args(cls.name, "shape needs feature gate StorageCapacityScoring")
-        return cls(release, utilization_shape(cls.name, read.shape))
+        return cls(release, utilization_shape(cls.name, settings.shape))
 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
         claims: list[PersistentVolumeClaim] = []
@@ -97,12 +107,13 @@ class VolumeBinding(KubePlugin, ClaimFilter, ScorePlugin):
             claim = cluster.snapshot.get(PersistentVolumeClaim, key)
             ephemeral = volume.persistent_volume_claim is None
             if claim is None and not cluster.snapshot.read(PersistentVolumeClaim, pod.namespace):
-                lacks = SnapshotLacks.named("PersistentVolumeClaim", key)
-                return Prepared(rejects=(lacks,))
+                # The snapshot does not include this namespace's claims, so the claim may exist.
+                unread = SnapshotLacks.named("PersistentVolumeClaim", key)
+                return Prepared(rejects=(unread,))
             if claim is None:
                 missing = EphemeralClaimPending(key) if ephemeral else ClaimNotFound(key)
                 return Prepared(rejects=(missing,))
-            unusable = _unusable(key, claim, pod, ephemeral=ephemeral)
+            unusable = _why_unusable(key, claim, pod, ephemeral=ephemeral)
             if unusable is not None:
                 return Prepared(rejects=(unusable,))
             claims.append(claim)
@@ -119,7 +130,7 @@ class VolumeBinding(KubePlugin, ClaimFilter, ScorePlugin):
         snapshot = cluster.snapshot
         bound: list[PersistentVolumeClaim] = []
         waiting: list[tuple[PersistentVolumeClaim, StorageClass]] = []
-        not_bound: list[Cause] = []
+        problems: list[Cause] = []
         for claim in claims:
             if is_bound(claim):
                 bound.append(claim)
@@ -131,22 +142,28 @@ class VolumeBinding(KubePlugin, ClaimFilter, ScorePlugin):
                     f'running PreFilter plugin "{self.name}": '
                     f'VolumeBindingMode not set for StorageClass "{name}"'
                 )
-            requested = claim.spec.volume_name
-            if not requested and not snapshot.read(StorageClass) and (name or claim.takes_default):
-                lacks = SnapshotLacks.named("StorageClass", name or "that is the default")
-                not_bound.append(lacks)
+            # A claim that already names a volume must be bound first, whatever its binding mode.
+            volume_name = claim.spec.volume_name
+            binding_mode_is_unknown = (
+                not volume_name
+                and not snapshot.read(StorageClass)
+                and (name or claim.takes_default)
+            )
+            if binding_mode_is_unknown:
+                problems.append(SnapshotLacks.named("StorageClass", name or "that is the default"))
             elif (
                 storage_class is not None
                 and storage_class.volume_binding_mode == WAIT_FOR_FIRST_CONSUMER
-                and not requested
+                and not volume_name
             ):
                 waiting.append((claim, storage_class))
             else:
                 key = f"{claim.namespace}/{claim.name}"
-                not_bound.append(ClaimNotBound(key, name, storage_class is not None, requested))
-        if not_bound:
-            certain = [cause for cause in not_bound if cause.outcome > FilterResult.NOT_CHECKED]
-            return Prepared(rejects=tuple(dict.fromkeys(certain or not_bound)))
+                problems.append(ClaimNotBound(key, name, storage_class is not None, volume_name))
+        if problems:
+            # If one claim certainly blocks the pod, those that could not be checked do not matter.
+            certain = [cause for cause in problems if cause.outcome > FilterResult.NOT_CHECKED]
+            return Prepared(rejects=tuple(dict.fromkeys(certain or problems)))
         return Prepared(
             PodClaims(
                 BoundClaims(
@@ -163,15 +180,18 @@ class VolumeBinding(KubePlugin, ClaimFilter, ScorePlugin):
         return causes
 
     def _find_volumes(self, state: PodClaims, node: NodeView) -> tuple[list[Cause], ChosenVolumes]:
-        known = state.results.get(node.name)
-        if known is not None and known[0] is node.node:
-            return known[1], known[2]
+        """Return the reasons to reject the node, and the volumes that waiting claims get there."""
+        cached = state.results.get(node.name)
+        if cached is not None:
+            cached_node, causes, chosen = cached
+            if cached_node is node.node:
+                return causes, chosen
         try:
-            problems = list(state.bound.problems(node))
-            more, chosen = choose_volumes(state.waiting, node)
+            bound_problems = list(state.bound.problems(node))
+            waiting_problems, chosen = choose_volumes(state.waiting, node)
         except (TranslationError, SelectorError) as error:
             raise CycleError(f'running "{self.name}" filter plugin: {error}') from None
-        causes = list(dict.fromkeys((*problems, *more)))
+        causes = list(dict.fromkeys((*bound_problems, *waiting_problems)))
         state.results[node.name] = (node.node, causes, chosen)
         return causes, chosen
 
@@ -197,19 +217,23 @@ class VolumeBinding(KubePlugin, ClaimFilter, ScorePlugin):
         for claim, volume in chosen.static:
             requested[volume.storage_class] += claim.size_bytes
             capacity[volume.storage_class] += volume.capacity_bytes
-        for claim, available in chosen.provisioned if not chosen.static else ():
-            if available is not None:
-                requested[claim.storage_class] += claim.size_bytes
-                capacity[claim.storage_class] = available.total_bytes
+        if not chosen.static:
+            for claim, available in chosen.provisioned:
+                if available is not None:
+                    requested[claim.storage_class] += claim.size_bytes
+                    # The claims of one class share its capacity, so that is not added up.
+                    capacity[claim.storage_class] = available.total_bytes
         scores = [self.shape.of(requested[name], capacity[name]) for name in requested]
-        return (2 * sum(scores) + len(scores)) // (2 * len(scores)) if scores else 0
+        if not scores:
+            return 0
+        return (2 * sum(scores) + len(scores)) // (2 * len(scores))
 
 
-def _unusable(
+def _why_unusable(
     key: str, claim: PersistentVolumeClaim, pod: PodView, *, ephemeral: bool
 ) -> Cause | None:
     """Return why the pod cannot use the claim on any node, or None. Upstream: podHasPVCs."""
-    if claim.status.phase == _LOST:
+    if claim.status.phase == _PHASE_LOST:
         return ClaimLost(key, claim.spec.volume_name)
     if claim.metadata.deletion_timestamp is not None:
         return ClaimBeingDeleted(key)
