@@ -1,5 +1,10 @@
 """Queueing hints, which decide whether an event on a pod or node retries an unschedulable pod.
 
+kube-scheduler does not retry an unschedulable pod after every change. It asks the plugins that
+rejected the pod whether the event may help. For example, a pod that NodePorts rejected is requeued
+when a pod with a conflicting host port is deleted. A simulation needs this to know when, and so in
+which order, pods get their next attempt. In this module, `waiting` is the unschedulable pod.
+
 Upstream: plugins/*/ EventsToRegister and isSchedulableAfter* (v1.30.14 to v1.37.2),
 backend/queue/scheduling_queue.go isPodWorthRequeuing, framework/events.go
 NodeSchedulingPropertiesChange, eventhandlers.go preCheckForNode.
@@ -60,41 +65,47 @@ def wakes(
     for plugin in sorted(rejected_by):
         if plugin not in registered:
             continue
-        always = plugin in ALWAYS_REQUEUE or not release.enabled("SchedulerQueueingHints")
-        if always or _pod_hint(plugin, event, waiting, release):
+        skips_hint = plugin in ALWAYS_REQUEUE or not release.enabled("SchedulerQueueingHints")
+        if skips_hint or _pod_event_may_help(plugin, event, waiting, release):
             return plugin
     return None
 
 
-def _pod_hint(plugin: str, event: PodEvent, waiting: PodView, release: Release) -> bool:
-    other = event.pod
+def _pod_event_may_help(plugin: str, event: PodEvent, waiting: PodView, release: Release) -> bool:
+    """Return whether `plugin` expects the pod `waiting` to profit from an event on another pod."""
+    event_pod = event.pod
     match plugin:
         case "NodePorts":
-            freed = HostPorts((other.key, port) for port in other.host_ports)
-            return any(freed.holder(port) is not None for port in waiting.host_ports)
+            freed_ports = HostPorts((event_pod.key, port) for port in event_pod.host_ports)
+            return any(freed_ports.holder(port) is not None for port in waiting.host_ports)
         case "VolumeRestrictions":
-            return waiting.namespace == other.namespace and bool(
-                set(claim_names(waiting)).intersection(claim_names(other))
-                or _disks(waiting) & _disks(other)
-            )
+            if waiting.namespace != event_pod.namespace:
+                return False
+            shared_claims = set(claim_names(waiting)).intersection(claim_names(event_pod))
+            return bool(shared_claims or _inline_disk_ids(waiting) & _inline_disk_ids(event_pod))
         case "NodeVolumeLimits":
+            # The deleted pod may have had a volume that counted towards its node's attach limit.
             return any(
-                v.persistent_volume_claim or v.ephemeral or v.vsphere_volume or plugin_of(v)
-                for v in other.pod.spec.volumes
+                volume.persistent_volume_claim
+                or volume.ephemeral
+                or volume.vsphere_volume
+                or plugin_of(volume)
+                for volume in event_pod.pod.spec.volumes
             )
         case "DynamicResources":
-            # The event is that of the claim, which is given back with its last pod.
-            return bool(other.pod.spec.resource_claims) or any(
-                map(is_extended, other.spec_requests)
-            )
+            # The real event is on a ResourceClaim, which is deallocated when its last pod is gone.
+            # A pod that requests an extended resource may have such a claim too.
+            has_claims = bool(event_pod.pod.spec.resource_claims)
+            return has_claims or any(map(is_extended, event_pod.spec_requests))
         case "PodTopologySpread":
-            selectors = waiting.spread_selectors if waiting.namespace == other.namespace else ()
-            return any(selector.matches(other.labels) for selector in selectors)
-        case _:
+            if waiting.namespace != event_pod.namespace:
+                return False
+            return any(selector.matches(event_pod.labels) for selector in waiting.spread_selectors)
+        case _:  # InterPodAffinity
             return _affects_affinity(event, waiting, release)
 
 
-def _disks(pod: PodView) -> set[str]:
+def _inline_disk_ids(pod: PodView) -> set[str]:
     """Return the IDs of the pod's inline GCE PD, EBS, iSCSI and RBD disks.
 
     Two pods on the same node may conflict over such a disk.
@@ -108,34 +119,44 @@ def _disks(pod: PodView) -> set[str]:
         if volume.iscsi is not None:
             disks.add(f"iscsi {volume.iscsi.iqn}")
         if volume.rbd is not None:
-            disks |= {f"rbd {m} {volume.rbd.pool} {volume.rbd.image}" for m in volume.rbd.monitors}
+            for monitor in volume.rbd.monitors:
+                disks.add(f"rbd {monitor} {volume.rbd.pool} {volume.rbd.image}")
     return disks
 
 
 def _affects_affinity(event: PodEvent, waiting: PodView, release: Release) -> bool:
+    """Return whether a pod event may satisfy the required pod (anti-)affinity of `waiting`.
+
+    A newly bound pod may satisfy an affinity, and a deleted pod may end an anti-affinity conflict.
+    """
+    event_pod = event.pod
+
     def matches(term: AffinityTerm, pod: PodView) -> bool:
-        chosen = term.namespace_selector
-        # 1.38 looks up the namespace's labels. They are not known here, so any selector may match.
-        # Earlier versions ask the selector about a namespace without labels.
-        elsewhere = chosen is not NOTHING if release.since(38) else chosen.matches({})
-        return (pod.namespace in term.namespaces or elsewhere) and term.selector.matches(pod.labels)
+        if release.since(38):
+            # 1.38 looks up the namespace's labels. They are not known here, so any selector may
+            # match.
+            selects_namespace = term.namespace_selector is not NOTHING
+        else:
+            # Earlier versions ask the selector about a namespace without labels.
+            selects_namespace = term.namespace_selector.matches({})
+        covers_namespace = pod.namespace in term.namespaces or selects_namespace
+        return covers_namespace and term.selector.matches(pod.labels)
 
-    def all_match(terms: Sequence[AffinityTerm]) -> bool:
-        return bool(terms) and all(matches(term, other) for term in terms)
+    def all_match_event_pod(terms: Sequence[AffinityTerm]) -> bool:
+        return bool(terms) and all(matches(term, event_pod) for term in terms)
 
-    other = event.pod
     if event.change is PodChangeKind.ADDED:
-        return all_match(waiting.affinity.required)
-    anti = waiting.affinity.required_anti
+        return all_match_event_pod(waiting.affinity.required)
+    anti_terms = waiting.affinity.required_anti
     if release.minor <= 36:
         # Until 1.36 all terms must match, and the deleted pod's own terms are overlooked.
-        return all_match(anti)
-    return any(matches(term, other) for term in anti) or any(
-        matches(term, waiting) for term in other.affinity.required_anti
-    )
+        return all_match_event_pod(anti_terms)
+    if any(matches(term, event_pod) for term in anti_terms):
+        return True
+    return any(matches(term, waiting) for term in event_pod.affinity.required_anti)
 
 
-_ONLY_NEW: Final = frozenset(
+_REQUEUE_ONLY_FOR_NEW_NODE: Final = frozenset(
     {
         "DynamicResources",
         "NodeName",
@@ -158,20 +179,25 @@ def wakes_after_node_change(
 ) -> bool:
     """Return whether one of the plugins that rejected the pod requeues it after a node event."""
     if not release.enabled("SchedulerQueueingHints"):
-        # Every plugin has registered for nodes. The node itself is checked first.
+        # Without hints, any plugin requeues its pods after any node event. But the scheduler
+        # first skips the pods that the node's taints or labels rule out (preCheckForNode).
         may_fit = event.new is None or (
             _tolerates(waiting, event.new) and _matches_node_affinity(waiting, event.new)
         )
         return may_fit and bool(rejected_by)
-    return any(_node_hint(plugin, event, waiting) for plugin in rejected_by)
+    return any(_node_event_may_help(plugin, event, waiting) for plugin in rejected_by)
 
 
-def _node_hint(plugin: str, event: NodeEvent, waiting: PodView) -> bool:
+def _node_event_may_help(plugin: str, event: NodeEvent, waiting: PodView) -> bool:
+    """Return whether `plugin` expects the pod `waiting` to profit from a node event.
+
+    For most plugins, the node must suit the pod now, and must be new or not have suited it before.
+    """
     old = event.old
     new = event.new
     if plugin == "PodTopologySpread":
         return _affects_spread(event, waiting)
-    if new is None:
+    if new is None:  # the node was deleted
         return False
     match plugin:
         case "NodeUnschedulable":
@@ -186,10 +212,10 @@ def _node_hint(plugin: str, event: NodeEvent, waiting: PodView) -> bool:
             return _fits_empty_node(waiting, new) and (old is None or _has_grown(waiting, old, new))
         case "InterPodAffinity":
             terms = waiting.affinity
-            near = any(term.topology_key in new.labels for term in terms.required)
-            return old is None and (near or bool(terms.required_anti))
+            has_topology_key = any(term.topology_key in new.labels for term in terms.required)
+            return old is None and (has_topology_key or bool(terms.required_anti))
         case _:
-            return old is None and plugin in _ONLY_NEW
+            return old is None and plugin in _REQUEUE_ONLY_FOR_NEW_NODE
 
 
 def _tolerates(pod: PodView, node: Node) -> bool:
@@ -201,11 +227,14 @@ def _matches_node_affinity(pod: PodView, node: Node) -> bool:
 
 
 def _fits_empty_node(pod: PodView, node: Node) -> bool:
-    room = NodeView(node).allocatable
-    return all(room.get(name, 0) >= amount for name, amount in pod.requests.items() if amount)
+    allocatable = NodeView(node).allocatable
+    return all(
+        allocatable.get(name, 0) >= amount for name, amount in pod.requests.items() if amount
+    )
 
 
 def _has_grown(pod: PodView, old: Node, new: Node) -> bool:
+    """Return whether the node's allocatable amount rose for a resource that the pod requests."""
     before = NodeView(old).allocatable
     after = NodeView(new).allocatable
     return any(
@@ -227,7 +256,10 @@ def _affects_spread(event: NodeEvent, waiting: PodView) -> bool:
     }
     old = event.old
     new = event.new
-    had, has = (node is not None and keys <= node.labels.keys() for node in (old, new))
+    had_all_keys = old is not None and keys <= old.labels.keys()
+    has_all_keys = new is not None and keys <= new.labels.keys()
     if old is None or new is None:
-        return had or has
-    return had != has or (has and old.spec.taints != new.spec.taints)
+        return had_all_keys or has_all_keys
+    if had_all_keys != has_all_keys:
+        return True
+    return has_all_keys and old.spec.taints != new.spec.taints

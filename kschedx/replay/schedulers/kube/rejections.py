@@ -1,4 +1,10 @@
-"""The cached filter results and preemption dry runs of one kind of pod, node by node."""
+"""A cache of the filter results and preemption dry runs of equal pods, node by node.
+
+A simulation schedules many equal pods, such as the replicas of a Deployment, and only a few nodes
+change between two attempts. `Rejections` remembers whether and why each node rejects such a pod,
+so that only the changed nodes are filtered again. A NodeView is an immutable node with its pods:
+as long as the object is the same, nothing on that node has changed.
+"""
 
 from __future__ import annotations
 
@@ -24,14 +30,19 @@ from kschedx.replay.schedulers.kube.preemption import DryRunBudgets, dry_run
 Nominated = Mapping[str, Sequence[PodView]]
 """Nominated pods by node name."""
 _Rejection = tuple[str, frozenset[str], FilterResult]
-"""Why a node rejects a pod, as (plugin name, subjects of the causes, filter outcome).
+"""A node's filter result, as (rejecting plugin's name, subjects of its causes, outcome).
 
-A subject is the short label of a cause, such as "insufficient cpu".
+A subject is the short label of a reason for the rejection, such as "insufficient cpu".
 """
 Prepare = Callable[[PodView, ClusterView], Filters]
+"""A function that runs the PreFilter plugins for a pod, and returns the filters ready for use."""
 _FITS: Final[_Rejection] = "", frozenset(), FilterResult.FITS
+"""The result of a node that every filter accepts."""
 _MAX_CACHED_STATES: Final = 8
-"""For how many states of the other filters, such as counts by zone, dry runs are kept."""
+"""For how many filter states `Rejections.completed_by` keeps the preemption dry runs.
+
+A state is what the PreFilter plugins computed, such as the number of matching pods in each zone.
+"""
 MAX_CACHED_VIEWS: Final = 2048
 """How many outdated entries a cache keyed by PodView or NodeView may hold before cleanup.
 
@@ -47,130 +58,189 @@ class Rejections:
     """
 
     def __init__(self, filters: Filters, cluster: ClusterView, prepare: Prepare | None) -> None:
-        """`filters` were prepared for `cluster`.
+        """Filter all nodes of `cluster` with `filters`, which must be prepared for that cluster.
 
-        Raises CycleError if the scheduling cycle fails.
+        Pass `prepare` if the filters' state depends on the pods on the nodes, as with anti-affinity
+        by hostname, and None otherwise. Raises CycleError if the scheduling cycle fails.
         """
         self.filters = filters
         self._prepare = prepare
-        """Prepares the filters again; set only if their state holds the nodes' pods."""
+        """Prepares fresh filters for changed nodes; None if `self.filters` never get outdated."""
         self.dry_runs = _DryRuns()
-        self._dry_runs_with = lru_cache(_MAX_CACHED_STATES)(lambda key: _DryRuns())
+        self._dry_runs_by_state = lru_cache(_MAX_CACHED_STATES)(lambda key: _DryRuns())
+        """Returns a separate cache of dry runs for each `Filters.key()`."""
         self.nodes = cluster.nodes
+        """The nodes for which the cached results hold, by name."""
         self.fits: set[str] = set()
+        """Names of the nodes that no filter rejects, including those in `not_checked`."""
         self.not_checked: set[str] = set()
         """Names of the nodes that no filter rejects, but where some filter was not evaluated."""
         self._by_node: dict[str, _Rejection] = {}
+        """The results of the nodes that reject the pod, by node name."""
         self.outcomes: dict[str, FilterResult] = {}
-        """The nodes on which preemption could help, as `preempt` takes them."""
+        """The nodes on which preemption could help, by name. Every value is UNSCHEDULABLE."""
         self._by_view: dict[Hashable, _Rejection] = {}
         """Cached filter results by NodeView, together with its nominated pods if it has any.
 
         Other simulations use the same NodeView objects, so they can reuse the results.
         """
-        self._totals: Counter[_Rejection] = Counter()
-        self._refusal: Decision | None = None
+        self._node_counts: Counter[_Rejection] = Counter()
+        """How many nodes reject the pod in each way."""
+        self._cached_decision: Decision | None = None
+        """The last result of `unschedulable_decision`; None if it must be computed."""
         self.with_preemption: Mapping[bool, Decision] = {}
-        """The decision for a pod that fits no node and is not nominated, by `with_ties`."""
+        """The decision after preemption for a pod that fits no node and is not nominated.
+
+        The caller stores it here, keyed by its `with_ties` setting (whether all equally good nodes
+        are listed). This class clears it when it is outdated.
+        """
         self._ignoring_pods = {plugin.name for plugin, _ in filters.ignoring_pods()}
         self._reading_one_node = {plugin.name for plugin, _ in filters.reading_one_node()}
-        left, closed = filters.split_nodes(cluster)
-        for node, names in closed:
-            self._record(names, _rejection_in(filters.trace(node, every=False)))
+
+        # Nodes with the same taints, cordon and relevant labels are ruled out a group at a time.
+        remaining_names, ruled_out_groups = filters.split_nodes(cluster)
+        for example_node, names in ruled_out_groups:
+            self._record(names, _summarize_trace(filters.trace(example_node, every=False)))
+        remaining = cluster
+        if ruled_out_groups:
+            remaining = cluster.cached_for_pods(_cluster_with_only, frozenset(remaining_names))
         # The first time, all nodes are new, and it pays to check those that are alike together.
-        part = cluster.cached_for_pods(_with_only, frozenset(left)) if closed else cluster
-        for group in filters.traces(part, every=True).alike:
-            self._record(group.causes, _rejection_in(group.like))
+        for group in filters.traces(remaining, every=True).alike:
+            names = group.causes  # keyed by node name
+            self._record(names, _summarize_trace(group.like))
 
     def update(self, pod: PodView, cluster: ClusterView, differing: Collection[str]) -> None:
         """Run the filters again on the nodes that have changed.
 
-        Raises CycleError if the scheduling cycle fails.
+        `differing` names the nodes that differ between `self.nodes` and `cluster`, including added
+        and removed ones. Raises CycleError if the scheduling cycle fails.
         """
-        before = self.filters.nominated
-        if before or cluster.nominated:
+        old_nominated = self.filters.nominated
+        if old_nominated or cluster.nominated:
+            # Filters count the pods nominated to a node, so a new nomination changes the node too.
             self.filters = self.filters.reuse_for(pod, cluster)
-            now = self.filters.nominated
-            names = [name for name in {**before, **now} if before.get(name) != now.get(name)]
-            differing = dict.fromkeys([*differing, *names])
+            new_nominated = self.filters.nominated
+            with_other_nominations = [
+                name
+                for name in {**old_nominated, **new_nominated}
+                if old_nominated.get(name) != new_nominated.get(name)
+            ]
+            differing = dict.fromkeys([*differing, *with_other_nominations])
         charge_work(Units.NODE_OR_POD_PASSED * len(differing))
-        old = self.nodes
+
+        old_nodes = self.nodes
         self.nodes = cluster.nodes
-        changed = []
+        to_filter = []
         for name in differing:
-            if (node := self.nodes.get(name)) is None:
+            node = self.nodes.get(name)
+            if node is None:
                 self._forget(name)
-            elif not (self._is_closed(name) and old[name].node is node.node):
-                changed.append(node)
-        for node, rejection in self._filter(pod, cluster, changed) if changed else ():
+                continue
+            # A rejection for taints, cordon or labels holds while the Node object stays the same.
+            still_rejects = (
+                self._rejects_regardless_of_pods(name) and old_nodes[name].node is node.node
+            )
+            if not still_rejects:
+                to_filter.append(node)
+        if not to_filter:
+            return
+
+        for node, rejection in self._filter(pod, cluster, to_filter):
+            _, _, outcome = rejection
             if self._by_node.get(node.name) != rejection:
                 self._forget(node.name)
                 self._record((node.name,), rejection)
-            elif rejection[2] is FilterResult.UNSCHEDULABLE:
+            elif outcome is FilterResult.UNSCHEDULABLE:
+                # The node rejects the pod as before, but it may have other pods to evict now.
                 self.with_preemption = {}
 
-    def _is_closed(self, name: str) -> bool:
-        """Return whether a node rejects the pod whatever runs there."""
-        return self._by_node.get(name, _FITS)[0] in self._ignoring_pods
+    def _rejects_regardless_of_pods(self, name: str) -> bool:
+        """Return whether the node rejects the pod regardless of which pods run on it."""
+        plugin, _, _ = self._by_node.get(name, _FITS)
+        return plugin in self._ignoring_pods
 
     def _filter(
         self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
     ) -> list[tuple[NodeView, _Rejection]]:
+        """Return each node with its filter result. Only nodes without a cached one are filtered."""
         nominated = self.filters.nominated
-        known = self._by_view
-        if len(known) > MAX_CACHED_VIEWS + len(self.nodes):
-            known.clear()
-        keys = {n: (n, *nominated[n.name]) if n.name in nominated else n for n in nodes}
-        new = [node for node in nodes if keys[node] not in known]
-        found = {node: _rejection_in(self.filters.trace(node, every=False)) for node in new}
-        if self._prepare is not None:  # only the first filters have had a current state
-            new = [
+        cache = self._by_view
+        if len(cache) > MAX_CACHED_VIEWS + len(self.nodes):
+            cache.clear()
+        cache_keys = {
+            node: (node, *nominated[node.name]) if node.name in nominated else node
+            for node in nodes
+        }
+        uncached = [node for node in nodes if cache_keys[node] not in cache]
+        results = {
+            node: _summarize_trace(self.filters.trace(node, every=False)) for node in uncached
+        }
+        if self._prepare is not None:
+            # The state of `self.filters` is outdated, except for the leading filters that read only
+            # the pod and one node. Unless one of those has rejected a node, use fresh filters.
+            unsettled = [
                 node
-                for node, (plugin, _, outcome) in found.items()
+                for node, (plugin, _, outcome) in results.items()
                 if plugin not in self._reading_one_node or outcome <= FilterResult.NOT_CHECKED
             ]
-            filters = self.filters_for(pod, cluster, new)
-            found |= {node: _rejection_in(filters.trace(node, every=False)) for node in new}
-        known.update({keys[node]: rejection for node, rejection in found.items()})
-        return [(node, known[key]) for node, key in keys.items()]
+            fresh_filters = self.filters_for(pod, cluster, unsettled)
+            for node in unsettled:
+                results[node] = _summarize_trace(fresh_filters.trace(node, every=False))
+        for node, rejection in results.items():
+            cache[cache_keys[node]] = rejection
+        return [(node, cache[key]) for node, key in cache_keys.items()]
 
     def completed_by(self, filters: Filters, cluster: ClusterView) -> Rejections:
-        """Return the results of `filters`, which begin with those that are cached here.
+        """Return the results of all of a pod's `filters`, where this cache covers only the first.
 
-        Only the nodes that these have accepted are filtered again. Raises CycleError if that fails.
-        The result serves one decision, and has `outcomes` only if no node fits.
+        This is for a pod whose later filters cannot be cached node by node, such as a spread over
+        zones. Only the nodes that the cached filters have accepted are filtered again.
+
+        The returned copy serves one decision, and its `outcomes` are complete only if no node fits.
+        Raises CycleError if the scheduling cycle fails.
         """
-        whole = copy.copy(self)
-        whole.filters, whole.dry_runs = filters, self._dry_runs_with(filters.key())
-        whole.fits, whole.not_checked = set(), set()
-        whole._by_node, whole._totals, whole.outcomes = {}, self._totals.copy(), {}
+        complete = copy.copy(self)
+        complete.filters = filters
+        complete.dry_runs = self._dry_runs_by_state(filters.key())
+        complete.fits = set()
+        complete.not_checked = set()
+        complete._by_node = {}
+        complete._node_counts = self._node_counts.copy()
+        complete.outcomes = {}
         for name in self.fits:
-            whole._record((name,), _rejection_in(filters.trace(cluster.nodes[name], every=False)))
-        if not whole.fits:
-            whole.outcomes = self.outcomes | whole.outcomes if whole.outcomes else self.outcomes
-        return whole
+            trace = filters.trace(cluster.nodes[name], every=False)
+            complete._record((name,), _summarize_trace(trace))
+        if not complete.fits:
+            if complete.outcomes:
+                complete.outcomes = self.outcomes | complete.outcomes
+            else:
+                complete.outcomes = self.outcomes
+        return complete
 
     def filters_for(self, pod: PodView, cluster: ClusterView, nodes: Iterable[NodeView]) -> Filters:
+        """Return filters whose state is up to date for `nodes`, but not necessarily for others."""
         if self._prepare is not None and (views := list(nodes)):
             return self._prepare(pod, cluster.with_only(views))
         return self.filters
 
     def _forget(self, name: str) -> None:
-        self._refusal = None
+        """Remove a node's result, and the cached decisions that depend on it."""
+        self._cached_decision = None
         self.with_preemption = {}
         self.fits.discard(name)
         self.not_checked.discard(name)
         self.outcomes.pop(name, None)
-        known = self._by_node.pop(name, None)
-        if known is not None:
-            self._totals[known] -= 1
+        rejection = self._by_node.pop(name, None)
+        if rejection is not None:
+            self._node_counts[rejection] -= 1
 
     def _record(self, names: Collection[str], rejection: _Rejection) -> None:
-        """Record the same result for nodes that have none."""
-        if rejection[2] > FilterResult.NOT_CHECKED:
+        """Store one filter result for all the named nodes, which must not have a result yet."""
+        _, _, outcome = rejection
+        if outcome > FilterResult.NOT_CHECKED:  # worse than unknown: the nodes reject the pod
             self._by_node.update(dict.fromkeys(names, rejection))
-            self._totals[rejection] += len(names)
-            if rejection[2] is FilterResult.UNSCHEDULABLE:
+            self._node_counts[rejection] += len(names)
+            if outcome is FilterResult.UNSCHEDULABLE:
                 self.outcomes.update(dict.fromkeys(names, FilterResult.UNSCHEDULABLE))
         else:
             self.fits.update(names)
@@ -179,22 +249,30 @@ class Rejections:
 
     def unschedulable_decision(self) -> Decision:
         """Return the decision for a pod that fits no node, before preemption."""
-        if self._refusal is None:
+        if self._cached_decision is None:
             plugins: set[str] = set()
-            causes: dict[str, int] = {}
-            for (plugin, subjects, _), nodes in self._totals.items():
-                for subject in subjects if nodes else ():
+            count_by_subject: dict[str, int] = {}
+            for (plugin, subjects, _), node_count in self._node_counts.items():
+                if not node_count:  # `_forget` leaves entries with a count of zero
+                    continue
+                for subject in subjects:
                     plugins.add(plugin)
-                    causes[subject] = causes.get(subject, 0) + nodes
-            self._refusal = Decision((), frozenset(plugins), sort_by_count(causes), len(self.nodes))
-        return self._refusal
+                    count_by_subject[subject] = count_by_subject.get(subject, 0) + node_count
+            self._cached_decision = Decision(
+                winners=(),
+                rejected_by=frozenset(plugins),
+                causes=sort_by_count(count_by_subject),
+                node_count=len(self.nodes),
+            )
+        return self._cached_decision
 
 
-def _with_only(cluster: ClusterView, names: frozenset[str]) -> ClusterView:
+def _cluster_with_only(cluster: ClusterView, names: frozenset[str]) -> ClusterView:
     return cluster.with_only([cluster.nodes[name] for name in cluster.in_order(names)])
 
 
-def _rejection_in(trace: NodeTrace) -> _Rejection:
+def _summarize_trace(trace: NodeTrace) -> _Rejection:
+    """Summarize a node's filter results by the one that the real scheduler would report."""
     first = trace.first
     if first is None:
         return _FITS
@@ -205,42 +283,59 @@ class _DryRuns:
     """A cache of preemption dry runs, which find the pods that a pod would evict on each node."""
 
     def __init__(self) -> None:
-        self._known: dict[str, tuple[NodeView, Sequence[PodView], _DryRun]] = {}
+        self._by_node: dict[str, tuple[NodeView, Sequence[PodView], _DryRun]] = {}
+        """By node name: the node and its nominated pods at the time of the run, and the result."""
         self._budgets: Mapping[str, PodDisruptionBudget] = {}
-        self._candidates: dict[str, set[str]] = {}
-        """The namespaces of the pods that could be evicted, for each node where that helps."""
+        self._victim_namespaces: dict[str, set[str]] = {}
+        """The namespaces of the pods that could be evicted, for each node where eviction helps."""
 
     def begin(self, budgets: Mapping[str, PodDisruptionBudget]) -> bool:
-        """Forget the candidates whose pods a changed budget may cover. Return whether any did."""
-        before = self._budgets
+        """Take over the current PodDisruptionBudgets, and drop the results that they may change.
+
+        `budgets` is keyed by "namespace/name". Budgets affect the choice of victims, so a node's
+        result is dropped if a budget has changed in the namespace of a possible victim. Returns
+        whether any result was dropped.
+        """
+        old_budgets = self._budgets
         self._budgets = budgets
-        if before is budgets or not self._candidates:
+        if old_budgets is budgets or not self._victim_namespaces:
             return False
-        changed = {key.partition("/")[0] for key in changed_keys(before, budgets)}
+        changed_namespaces = {key.partition("/")[0] for key in changed_keys(old_budgets, budgets)}
         outdated = [
             name
-            for name, namespaces in self._candidates.items()
-            if not namespaces.isdisjoint(changed)
+            for name, namespaces in self._victim_namespaces.items()
+            if not namespaces.isdisjoint(changed_namespaces)
         ]
         for name in outdated:
-            del self._known[name], self._candidates[name]
+            del self._by_node[name]
+            del self._victim_namespaces[name]
         return bool(outdated)
 
     def make(self, filters: Filters, node: NodeView, budgets: DryRunBudgets) -> _DryRun:
         """Return the result of `dry_run` for the node, from the cache if it is still valid."""
         if not self.has(node, filters.nominated):
-            held = filters.nominated.get(node.name, ())
+            nominated_pods = filters.nominated.get(node.name, ())
             result = dry_run(filters, node, budgets)
-            self._known[node.name] = node, held, result
-            self._candidates.pop(node.name, None)
+            self._by_node[node.name] = node, nominated_pods, result
+            self._victim_namespaces.pop(node.name, None)
             if isinstance(result, PreemptionCandidate):
-                pods = (*result.victims, *result.spared)
-                self._candidates[node.name] = {pod.namespace for pod in pods}
-        return self._known[node.name][2]
+                possible_victims = (*result.victims, *result.spared)
+                self._victim_namespaces[node.name] = {pod.namespace for pod in possible_victims}
+        _, _, result = self._by_node[node.name]
+        return result
 
     def has(self, node: NodeView, nominated: Nominated) -> bool:
-        known = self._known.get(node.name)
-        return known is not None and known[0] is node and known[1] == nominated.get(node.name, ())
+        """Return whether a result is cached for the node with its present and nominated pods."""
+        entry = self._by_node.get(node.name)
+        if entry is None:
+            return False
+        cached_node, cached_nominated, _ = entry
+        return cached_node is node and cached_nominated == nominated.get(node.name, ())
 
 
 _DryRun = PreemptionCandidate | NodeTrace | None
+"""The result of a preemption dry run on one node.
+
+It is a PreemptionCandidate with the victims if eviction helps, the node's filter results if it
+does not help, and None if the node has no pod of lower priority.
+"""

@@ -1,5 +1,9 @@
 """Scoring strategies that prefer empty nodes, full nodes or a given resource utilization.
 
+When a pod fits several nodes, the `scoringStrategy` of the NodeResourcesFit plugin helps to choose
+one. This module parses that setting and computes the scores. For example, with LeastAllocated, a
+node on which 25% of the cpu and memory would be requested scores 75 out of 100.
+
 Upstream: plugins/noderesources/resource_allocation.go, least_allocated.go, most_allocated.go,
 requested_to_capacity_ratio.go (v1.35.4; v1.37.2 alike);
 apis/config/validation/validation_pluginargs.go, validateFunctionShape (v1.35.4).
@@ -53,7 +57,7 @@ def scored_resources(
     """
     if not resources:
         return CPU_AND_MEMORY
-    scored = tuple(ScoredResource(r.name, r.weight or 1) for r in resources)
+    scored = tuple(ScoredResource(spec.name, spec.weight or 1) for spec in resources)
     for resource in scored:
         if not 0 < resource.weight <= max_weight:
             raise unusable_args(
@@ -88,18 +92,22 @@ def usages(
     request of a pod on the node counts as a default amount.
     """
     allocatable = node.allocatable
-    counted = []
+    node_usages = []
     for resource, request in zip(resources, requests, strict=True):
         name = resource.name
         total = allocatable.get(name, 0)
-        if not total or not is_tracked(name) or (not request and is_scalar(name)):
+        if not total or not is_tracked(name):
+            continue
+        # A scalar resource, such as a GPU or huge pages, counts only if the pod requests it.
+        if not request and is_scalar(name):
             continue
         if stand_ins and name in (CPU, MEMORY):
-            used = node.nonzero_requested[name == MEMORY]
+            used_cpu, used_memory = node.nonzero_requested
+            used = used_cpu if name == CPU else used_memory
         else:
             used = node.requested.get(name, 0)
-        counted.append(ResourceUsage(resource.weight, total, used, used + request))
-    return counted
+        node_usages.append(ResourceUsage(resource.weight, total, used, used + request))
+    return node_usages
 
 
 def requests_with_stand_ins(
@@ -111,16 +119,22 @@ def requests_with_stand_ins(
     through 1.37 ignore pod-level requests here.
     Upstream: calculatePodResourceRequest.
     """
-    whole_pod = release.minor <= 32 or release.since(38)
+    # From 1.33 through 1.37, only the requests in the spec count: not the resources that the
+    # status reports after an in-place resize, and not `spec.resources`.
+    reads_whole_pod = release.minor <= 32 or release.since(38)
     thousandths = pod_requests(
         pod.pod,
         pod.accounting,
-        use_status=whole_pod,
+        use_status=reads_whole_pod,
         default_requests=SCORING_DEFAULTS,
-        pod_level=whole_pod and release.enabled("PodLevelResources"),
+        pod_level=reads_whole_pod and release.enabled("PodLevelResources"),
     )
-    amounts = [(r.name, thousandths.get(r.name, 0)) for r in resources]
-    return tuple(amount if name == CPU else -(-amount // 1000) for name, amount in amounts)
+    requests = []
+    for resource in resources:
+        amount = thousandths.get(resource.name, 0)
+        # cpu stays in millicores. Other resources are rounded up to whole units, such as bytes.
+        requests.append(amount if resource.name == CPU else -(-amount // 1000))
+    return tuple(requests)
 
 
 def utilization_shape(plugin: str, points: Sequence[UtilizationShapePoint]) -> UtilizationShape:
@@ -128,12 +142,13 @@ def utilization_shape(plugin: str, points: Sequence[UtilizationShapePoint]) -> U
 
     Raises KschedxError if the scheduler would reject it.
     """
-    if not UtilizationShape(tuple((p.utilization, p.score) for p in points)).valid(MAX_SHAPE_SCORE):
+    unscaled = UtilizationShape(tuple((point.utilization, point.score) for point in points))
+    if not unscaled.valid(MAX_SHAPE_SCORE):
         raise unusable_args(
             plugin, "shape: utilization must rise from 0 to 100, and score lie within 0 to 10"
         )
     factor = MAX_NODE_SCORE // MAX_SHAPE_SCORE
-    return UtilizationShape(tuple((p.utilization, p.score * factor) for p in points))
+    return UtilizationShape(tuple((point.utilization, point.score * factor) for point in points))
 
 
 class Strategy(Record):
@@ -142,13 +157,16 @@ class Strategy(Record):
     resources: tuple[ScoredResource, ...] = CPU_AND_MEMORY
 
     def score(self, usages: Sequence[ResourceUsage]) -> int:
-        total = weights = 0
+        """Return the weighted mean of the resources' scores, rounded down."""
+        total = 0
+        weights = 0
         for usage in usages:
             weights += usage.weight
             total += self.resource_score(usage) * usage.weight
         return total // weights if weights else 0
 
     def resource_score(self, usage: ResourceUsage) -> int:
+        """Return the score of one resource, from 0 to 100."""
         raise NotImplementedError
 
 
@@ -168,13 +186,13 @@ class MostAllocated(Strategy):
         return min(usage.requested, usage.allocatable) * MAX_NODE_SCORE // usage.allocatable
 
 
-_FLAT: Final = UtilizationShape(((0, 0),))
+_ALWAYS_ZERO_SHAPE: Final = UtilizationShape(((0, 0),))
 
 
 class RequestedToCapacityRatio(Strategy):
     """The scoring strategy that maps each resource's utilization to a configured score."""
 
-    shape: UtilizationShape = _FLAT
+    shape: UtilizationShape = _ALWAYS_ZERO_SHAPE
 
     def score(self, usages: Sequence[ResourceUsage]) -> int:
         """Return the weighted mean of the resources' scores, rounded half up.
@@ -195,21 +213,23 @@ class RequestedToCapacityRatio(Strategy):
 LEAST_ALLOCATED: Final = LeastAllocated()
 
 
-def strategy(plugin: str, written: ScoringStrategy | None) -> Strategy:
+def strategy(plugin: str, configured: ScoringStrategy | None) -> Strategy:
     """Parse the scoring strategy in a plugin's arguments, with upstream's defaults.
 
     Raises KschedxError if the scheduler would reject it.
     """
-    if written is None:
+    if configured is None:
         return LEAST_ALLOCATED
-    resources = scored_resources(plugin, written.resources)
-    ratio = written.requested_to_capacity_ratio
+    resources = scored_resources(plugin, configured.resources)
+    ratio = configured.requested_to_capacity_ratio
     shape = utilization_shape(plugin, ratio.shape) if ratio is not None else None
-    if written.type == "LeastAllocated":
+    if configured.type == "LeastAllocated":
         return LeastAllocated(resources)
-    if written.type == "MostAllocated":
+    if configured.type == "MostAllocated":
         return MostAllocated(resources)
-    if written.type == "RequestedToCapacityRatio" and shape is not None:
+    if configured.type == "RequestedToCapacityRatio" and shape is not None:
         return RequestedToCapacityRatio(resources, shape)
-    what = f"type {written.type!r}" if written.type != "RequestedToCapacityRatio" else "no shape"
-    raise unusable_args(plugin, f"scoringStrategy: {what}")
+    problem = (
+        "no shape" if configured.type == "RequestedToCapacityRatio" else f"type {configured.type!r}"
+    )
+    raise unusable_args(plugin, f"scoringStrategy: {problem}")

@@ -1,5 +1,9 @@
 """The scoring phase, which scores the feasible nodes and picks the best.
 
+It answers which node a pod gets when it fits several. Each score plugin gives every node a score,
+which is normalized to the range 0 to 100 and multiplied by the plugin's weight. The node with the
+highest sum wins.
+
 Upstream: pkg/scheduler/schedule_one.go prioritizeNodes, numFeasibleNodesToFind,
 framework/runtime/framework.go (v1.35.4) RunPreScorePlugins, RunScorePlugins.
 Differences: all nodes with the best score win; upstream picks one of them.
@@ -21,6 +25,10 @@ from kschedx.replay.schedulers.kube.wording import WITHOUT_PRESCORE
 _MIN_FEASIBLE_NODES: Final = 100
 _MIN_PERCENTAGE_OF_NODES: Final = 5
 _MAX_CACHED_LOADS: Final = 10_000
+"""For how many node loads a plugin's scores are cached before the cache is cleared.
+
+A node's load is its allocatable and requested resources.
+"""
 
 
 def nodes_sought(nodes: int, percentage: int | None) -> int:
@@ -30,6 +38,7 @@ def nodes_sought(nodes: int, percentage: int | None) -> int:
     `nodes`, the size of the cluster.
     """
     if not percentage:
+        # Upstream's adaptive default: 50%, less one percentage point for every 125 nodes.
         percentage = max(50 - nodes // 125, _MIN_PERCENTAGE_OF_NODES)
     return min(max(nodes * percentage // 100, _MIN_FEASIBLE_NODES), nodes)
 
@@ -52,26 +61,33 @@ def score_nodes(
                 f"{WITHOUT_PRESCORE[plugin.name]}"
             )
         state = plugin.prepare_score(pod, cluster, nodes)
-        if state is None:
+        if state is None:  # the plugin does not apply to this pod
             continue
-        scores = _scores(plugin, state, nodes)
+        scores = _raw_scores(plugin, state, nodes)
         normalized = plugin.normalize(state, scores)
-        for score in (min(normalized.values()), max(normalized.values())) if normalized else ():
-            if not 0 <= score <= MAX_NODE_SCORE:
-                raise CycleError(
-                    "applying score defaultWeights on Score plugins: plugin "
-                    f'"{plugin.name}" returns an invalid score {score}, it should in the range of '
-                    f"[0, {MAX_NODE_SCORE}] after normalizing"
-                )
+        _check_score_range(plugin, normalized)
         raw[plugin.name] = scores
-        is_plain = weight == 1 or not any(normalized.values())
-        weighted[plugin.name] = (
-            normalized if is_plain else {name: score * weight for name, score in normalized.items()}
-        )
+        if weight == 1 or not any(normalized.values()):  # the weight would change nothing
+            weighted[plugin.name] = normalized
+        else:
+            weighted[plugin.name] = {name: score * weight for name, score in normalized.items()}
     return Scores([node.name for node in nodes], weighted, raw)
 
 
-def _scores(plugin: ScorePlugin, state: Any, nodes: Sequence[NodeView]) -> dict[str, int]:
+def _check_score_range(plugin: ScorePlugin, normalized: Mapping[str, int]) -> None:
+    """Raise CycleError, with upstream's exact message, if a score is outside 0 to 100."""
+    if not normalized:
+        return
+    for score in (min(normalized.values()), max(normalized.values())):
+        if not 0 <= score <= MAX_NODE_SCORE:
+            raise CycleError(
+                "applying score defaultWeights on Score plugins: plugin "
+                f'"{plugin.name}" returns an invalid score {score}, it should in the range of '
+                f"[0, {MAX_NODE_SCORE}] after normalizing"
+            )
+
+
+def _raw_scores(plugin: ScorePlugin, state: Any, nodes: Sequence[NodeView]) -> dict[str, int]:
     """Return one plugin's score for each node, before normalization and weighting."""
     if not plugin.score_is_cacheable:
         return {node.name: plugin.score(state, node) for node in nodes}
@@ -89,6 +105,7 @@ def _score_cache(plugin: str, state: Hashable) -> dict[str, int]:
     """Return the cache of node scores for one plugin and its prepared state.
 
     Nodes with equal allocatable and requested resources share an entry. The cache helps because
-    successive pods are often identical, and few nodes change between them.
+    successive pods are often identical, and few nodes change between them. The arguments serve only
+    as the key for `lru_cache`, which returns the same dict each time. The caller fills that dict.
     """
     return {}

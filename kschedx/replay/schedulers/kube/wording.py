@@ -1,5 +1,9 @@
 """kube-scheduler's exact messages by version, for each cause and for an unschedulable pod.
 
+kschedx records why a node rejects a pod as a typed `Cause`. This module turns causes into the text
+of the real scheduler's FailedScheduling event, such as "0/3 nodes are available: 3 Insufficient
+cpu." The texts must match upstream's to the letter, including its mistakes.
+
 Upstream: the ErrReason constants of framework/plugins/* (v1.30.14 to v1.37.2);
 pkg/scheduler/framework/types.go (v1.35.4), FitError.Error.
 Differences: none.
@@ -16,12 +20,13 @@ from kschedx.replay.engine.causes.cause import Cause, FilterFailed, NotModelled,
 from kschedx.replay.engine.traces import PluginResult
 
 NO_NODES: Final = "no nodes available to schedule pods"
-_SPREAD: Final = "node(s) didn't match pod topology spread constraints"
-_AFFINITY: Final = "node(s) didn't match pod affinity rules"
-_NOTHING_TO_BIND: Final = "node(s) didn't find available persistent volumes to bind"
+_SPREAD_TEXT: Final = "node(s) didn't match pod topology spread constraints"
+_AFFINITY_TEXT: Final = "node(s) didn't match pod affinity rules"
+_NOTHING_TO_BIND_TEXT: Final = "node(s) didn't find available persistent volumes to bind"
 
 
-def _name(key: str) -> str:
+def _name_in_key(key: str) -> str:
+    """Return the name in a "namespace/name" key."""
     return key.partition("/")[2]
 
 
@@ -34,21 +39,21 @@ def _not_satisfying_text(cause: placement.NodesNotSatisfying) -> str:
     return f"node(s) didn't satisfy plugin(s) [{names}] simultaneously"
 
 
-def _taint(cause: placement.UntoleratedTaint, release: Release) -> str:
+def _taint_text(cause: placement.UntoleratedTaint, release: Release) -> str:
     if release.since(34, 2):
         return "node(s) had untolerated taint(s)"
     key, value = cause.reported
     return f"node(s) had untolerated taint {{{key}: {value}}}"
 
 
-def _features(cause: placement.FeatureNotDeclared, release: Release) -> str:
+def _features_text(cause: placement.FeatureNotDeclared, release: Release) -> str:
     if release.since(36):
         return "node(s) didn't match Pod's required features"
     missing = ", ".join(cause.features)
     return f"node declared features check failed - unsatisfied requirements: {missing}"
 
 
-def _claim_in_use(release: Release) -> str:
+def _claim_in_use_text(release: Release) -> str:
     if release.since(34):
         return (
             "node(s) unavailable due to PersistentVolumeClaim with ReadWriteOncePod access "
@@ -60,13 +65,13 @@ def _claim_in_use(release: Release) -> str:
     )
 
 
-def _volume_out_of_reach(release: Release) -> str:
+def _volume_affinity_text(release: Release) -> str:
     if release.since(33):
         return "node(s) didn't match PersistentVolume's node affinity"
     return "node(s) had volume node affinity conflict"
 
 
-_FIXED: Final[Mapping[type[Cause], str]] = {
+_FIXED_TEXTS: Final[Mapping[type[Cause], str]] = {
     room.TooManyPods: "Too many pods",
     room.SidecarsDisabled: (
         "Pod has a restartable init container and the SidecarContainers feature is disabled"
@@ -79,19 +84,19 @@ _FIXED: Final[Mapping[type[Cause], str]] = {
     placement.NodeAffinityMismatch: "node(s) didn't match Pod's node affinity/selector",
     placement.EnforcedAffinityMismatch: "node(s) didn't match scheduler-enforced node affinity",
     placement.AffinityTermsConflict: "pod affinity terms conflict",
-    neighbours.AffinityLabelMissing: _AFFINITY,
-    neighbours.NoPodToBeNear: _AFFINITY,
+    neighbours.AffinityLabelMissing: _AFFINITY_TEXT,
+    neighbours.NoPodToBeNear: _AFFINITY_TEXT,
     neighbours.PodToBeApartFrom: "node(s) didn't match pod anti-affinity rules",
     neighbours.RepelledByPod: "node(s) didn't satisfy existing pods anti-affinity rules",
-    neighbours.SpreadLabelMissing: f"{_SPREAD} (missing required label)",
-    neighbours.SkewTooLarge: _SPREAD,
+    neighbours.SpreadLabelMissing: f"{_SPREAD_TEXT} (missing required label)",
+    neighbours.SkewTooLarge: _SPREAD_TEXT,
     claims.ClaimNotBound: "pod has unbound immediate PersistentVolumeClaims",
     claims.BoundVolumeMissing: (
         "node(s) unavailable due to one or more pvc(s) bound to non-existent pv(s)"
     ),
-    claims.ProvisionedElsewhere: _NOTHING_TO_BIND,
-    claims.NoVolumeToBind: _NOTHING_TO_BIND,
-    claims.TopologyNotAllowed: _NOTHING_TO_BIND,
+    claims.ProvisionedElsewhere: _NOTHING_TO_BIND_TEXT,
+    claims.NoVolumeToBind: _NOTHING_TO_BIND_TEXT,
+    claims.TopologyNotAllowed: _NOTHING_TO_BIND_TEXT,
     claims.StorageExhausted: "node(s) did not have enough free storage",
     claims.ClaimWithoutName: "PersistentVolumeClaim had no name",
     claims.ClaimWithoutClass: "PersistentVolumeClaim had no pv name and storageClass name",
@@ -100,20 +105,21 @@ _FIXED: Final[Mapping[type[Cause], str]] = {
 }
 """Scheduler messages that have no variable parts and are the same in every version."""
 
-_VARYING: Final[Mapping[type[Cause], Callable[[Any, Release], str]]] = {
+_TEXT_BUILDERS: Final[Mapping[type[Cause], Callable[[Any, Release], str]]] = {
     SnapshotLacks: lambda cause, _: f"not checked: {cause.kind} not read",
     NotModelled: lambda cause, _: f"not checked: {cause.what}",
     FilterFailed: lambda cause, _: cause.error,
     room.InsufficientResource: lambda cause, _: f"Insufficient {cause.resource}",
-    room.ClaimInUse: lambda _, release: _claim_in_use(release),
+    room.ClaimInUse: lambda _, release: _claim_in_use_text(release),
     room.DriverNotInstalled: lambda cause, _: (
         f"{cause.drivers[0]} CSI driver is not installed on the node"
     ),
     room.UncountableClaim: lambda cause, _: (
-        f'looking up PVC {cause.claim}: persistentvolumeclaim "{_name(cause.claim)}" not found'
+        f"looking up PVC {cause.claim}: "
+        f'persistentvolumeclaim "{_name_in_key(cause.claim)}" not found'
     ),
-    placement.UntoleratedTaint: _taint,
-    placement.FeatureNotDeclared: _features,
+    placement.UntoleratedTaint: _taint_text,
+    placement.FeatureNotDeclared: _features_text,
     placement.NodesNotSatisfying: lambda cause, _: _not_satisfying_text(cause),
     neighbours.AffinityUnreadable: lambda cause, _: (
         f"parsing pod: {cause.old_complaint or cause.complaint}"
@@ -125,23 +131,23 @@ _VARYING: Final[Mapping[type[Cause], Callable[[Any, Release], str]]] = {
         f"no profile for schedulerName {cause.scheduler_name}"
     ),
     claims.ClaimNotFound: lambda cause, _: (
-        f'persistentvolumeclaim "{_name(cause.claim)}" not found'
+        f'persistentvolumeclaim "{_name_in_key(cause.claim)}" not found'
     ),
     claims.EphemeralClaimPending: lambda cause, _: (
         "waiting for ephemeral volume controller to create the "
-        f'persistentvolumeclaim "{_name(cause.claim)}"'
+        f'persistentvolumeclaim "{_name_in_key(cause.claim)}"'
     ),
     claims.ClaimOfAnotherPod: lambda cause, _: (
         f"PVC {cause.claim} was not created for pod {cause.pod} (pod is not owner)"
     ),
     claims.ClaimLost: lambda cause, _: (
-        f'persistentvolumeclaim "{_name(cause.claim)}" bound to non-existent '
+        f'persistentvolumeclaim "{_name_in_key(cause.claim)}" bound to non-existent '
         f'persistentvolume "{cause.volume}"'
     ),
     claims.ClaimBeingDeleted: lambda cause, _: (
-        f'persistentvolumeclaim "{_name(cause.claim)}" is being deleted'
+        f'persistentvolumeclaim "{_name_in_key(cause.claim)}" is being deleted'
     ),
-    claims.VolumeOutOfReach: lambda _, release: _volume_out_of_reach(release),
+    claims.VolumeOutOfReach: lambda _, release: _volume_affinity_text(release),
     claims.StorageClassNotFound: lambda cause, _: (
         f'storageclass.storage.k8s.io "{cause.storage_class}" not found'
     ),
@@ -156,17 +162,18 @@ _VARYING: Final[Mapping[type[Cause], Callable[[Any, Release], str]]] = {
 def text_of(cause: Cause, release: Release) -> str:
     """Return the scheduler's text for one cause, in this release."""
     kind = type(cause)
-    if kind in _FIXED:
-        return _FIXED[kind]
-    if kind in _VARYING:
-        return _VARYING[kind](cause, release)
+    if kind in _FIXED_TEXTS:
+        return _FIXED_TEXTS[kind]
+    if kind in _TEXT_BUILDERS:
+        return _TEXT_BUILDERS[kind](cause, release)
+    # The remaining causes are about DRA devices. Their module is imported late, for a fast start.
     from kschedx.replay.schedulers.kube.devices.wording import TEXTS
 
     return TEXTS[kind](cause, release)
 
 
 def texts_of(verdict: PluginResult, release: Release) -> list[str]:
-    """Return the scheduler's messages for a verdict's causes, without duplicates."""
+    """Return the scheduler's messages for one plugin's rejection, in order, without duplicates."""
     return list({text_of(cause, release): None for cause in verdict.causes})
 
 
@@ -188,15 +195,16 @@ def fit_error(
     if prefilter:
         text += f" {prefilter}."
     else:
-        texts = list(per_node)
-        histogram = Counter(chain.from_iterable(texts))
-        checked = len(texts)
-        if checked < node_count:
-            for shared in absent:
-                histogram[shared] += node_count - checked
-        counted = sorted(f"{count} {each}" for each, count in histogram.items())
-        if counted:
-            text += f" {', '.join(counted)}."
+        reasons_per_node = list(per_node)
+        histogram = Counter(chain.from_iterable(reasons_per_node))
+        unchecked_count = node_count - len(reasons_per_node)
+        if unchecked_count > 0:
+            for reason in absent:
+                histogram[reason] += unchecked_count
+        # Upstream sorts the entries as strings, so "10 ..." comes before "2 ...".
+        entries = sorted(f"{count} {reason}" for reason, count in histogram.items())
+        if entries:
+            text += f" {', '.join(entries)}."
     return f"{text} {tail}" if tail else text
 
 
@@ -212,9 +220,11 @@ WITHOUT_PREFILTER: Final[Mapping[str, str]] = {
     "VolumeBinding": "not found",
     "VolumeRestrictions": 'cannot read "PreFilterVolumeRestrictions" from cycleState',
 }
+"""The error of each plugin's Filter if the profile has disabled the plugin's PreFilter."""
 
 WITHOUT_PRESCORE: Final[Mapping[str, str]] = {
     "InterPodAffinity": 'failed to read "PreScoreInterPodAffinity" from cycleState: not found',
     "PodTopologySpread": 'error reading "PreScorePodTopologySpread" from cycleState: not found',
     "TaintToleration": 'failed to read "PreScoreTaintToleration" from cycleState: not found',
 }
+"""The error of each plugin's Score if the profile has disabled the plugin's PreScore."""

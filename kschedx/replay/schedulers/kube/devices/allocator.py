@@ -1,4 +1,9 @@
-"""The work of the plugin DynamicResources for a pod that needs devices.
+"""The PreFilter and Filter steps of the DynamicResources plugin, for a pod that needs devices.
+
+They answer whether a node can give the pod the DRA devices, such as GPUs, that it asks for in its
+ResourceClaims or as extended resources. `Allocator.prepare` collects the claims and the cluster's
+devices once for the pod. `Allocator.filter` then searches one node, and returns the reasons for a
+rejection as `Cause` objects. A search is slow, so its results are cached.
 
 Upstream: plugins/dynamicresources/dynamicresources.go (v1.35.4, v1.36.3, v1.37.2,
 v1.38.0-rc.0), PreFilter, Filter.
@@ -37,6 +42,7 @@ from kschedx.replay.schedulers.kube.devices.node_resources import check_node_res
 from kschedx.replay.schedulers.kube.devices.pod_claims import problems
 from kschedx.replay.schedulers.kube.devices.pod_devices import (
     AllocatedClaim,
+    Allocation,
     EarlierResults,
     PodDevices,
     Result,
@@ -58,8 +64,9 @@ class _AttemptCache(Record, eq=False):
     """
 
     inventory: Inventory
-    wanted: object
-    """The cache key: what the pod asked for, such as its claims and their DeviceClasses."""
+    """The devices that the cluster's ResourceSlices publish."""
+    cache_key: object
+    """What the pod asked for, such as its claims and their DeviceClasses."""
     results: EarlierResults
 
 
@@ -69,50 +76,67 @@ class Allocator:
     def __init__(
         self, plugin: str, release: Release, filter_seconds: float, binding_seconds: float
     ) -> None:
+        """Set up the allocator for the plugin with the name `plugin`.
+
+        `filter_seconds` is the timeout of the search on one node, or 0 for none. `binding_seconds`
+        is how long allocated devices may take to become ready.
+        """
         self.plugin = plugin
         self.release = release
         self.filter_seconds = filter_seconds
         self.binding_seconds = binding_seconds
-        self._latest: _AttemptCache | None = None
+        self._latest_cache: _AttemptCache | None = None
 
     def prepare(
         self, pod: PodView, cluster: ClusterView, claims: Sequence[ResourceClaim]
     ) -> Prepared:
-        """Return the pod's PodDevices as the state, or reject a claim that cannot be allocated."""
+        """Run PreFilter: collect the pod's claims and the cluster's devices in a PodDevices state.
+
+        Returns SKIP if the pod needs no devices. Rejects all nodes if a claim cannot be allocated
+        anywhere, or if the snapshot lacks the objects that show which devices are free.
+        """
         extended = self._extended_resources(pod, cluster)
         if not claims and extended is None:
             return SKIP
-        unread = _unread(cluster)
-        if unread is not None:
-            return Prepared(rejects=(unread,))
+        missing_input = _find_missing_input(cluster)
+        if missing_input is not None:
+            return Prepared(rejects=(missing_input,))
         snapshot = cluster.snapshot
         features = features_of(self.release)
         classes = snapshot.all(DeviceClass)
-        wanted: list[WantedClaim] = []
-        placed: list[AllocatedClaim] = []
+
+        unallocated_claims: list[WantedClaim] = []
+        allocated_claims: list[AllocatedClaim] = []
         for claim in claims:
             allocation = claim.status.allocation
             if allocation is not None:
-                how = features, self.binding_seconds, snapshot.taken_at
-                placed.append(placed_claim(claim, allocation, *how))
+                allocated_claims.append(
+                    placed_claim(
+                        claim, allocation, features, self.binding_seconds, snapshot.taken_at
+                    )
+                )
                 continue
-            wrong = next(problems(claim, classes, features), None)
-            if wrong is not None:
-                return Prepared(rejects=(wrong,))
-            wanted.append(wanted_claim(claim, classes, self.release.minor))
-        asks = claims, classes, pod.pod if extended is not None else None, snapshot.taken_at
-        latest = self._update_cache(cluster, asks)
+            problem = next(problems(claim, classes, features), None)
+            if problem is not None:
+                return Prepared(rejects=(problem,))
+            unallocated_claims.append(wanted_claim(claim, classes, self.release.minor))
+
+        # A search depends on the pod itself only through its extended resources.
+        pod_in_key = pod.pod if extended is not None else None
+        cache = self._update_cache(cluster, (claims, classes, pod_in_key, snapshot.taken_at))
+        all_claims = snapshot.all(ResourceClaim).values()
+        devices_in_use = collect_allocated(all_claims, shares=features.shares)
         return Prepared(
             PodDevices(
                 pod.pod,
                 tuple(claims),
-                tuple(wanted),
-                tuple(placed),
+                tuple(unallocated_claims),
+                tuple(allocated_claims),
                 extended,
                 features,
-                latest.inventory,
-                collect_allocated(snapshot.all(ResourceClaim).values(), shares=features.shares),
-                latest.results,
+                cache.inventory,
+                devices_in_use,
+                cache.results,
             )
         )
 
@@ -121,69 +145,95 @@ class Allocator:
         if not self.release.enabled("DRAExtendedResource"):
             return None
         amounts = {
-            n: amount for n, amount in pod.spec_requests.items() if amount > 0 and is_served(n)
+            name: amount
+            for name, amount in pod.spec_requests.items()
+            if amount > 0 and is_served(name)
         }
         if not amounts:
             return None
-        serving = serving_classes(cluster)
-        classes = {name: serving[name] for name in amounts if name in serving}
+        class_by_resource = serving_classes(cluster)
+        classes = {name: class_by_resource[name] for name in amounts if name in class_by_resource}
         if not classes:
             return None
-        earlier = earlier_claim(pod.pod, cluster.snapshot.all(ResourceClaim))
-        return ExtendedResources(pod.pod, amounts, classes, earlier, self.release.minor)
+        leftover_claim = earlier_claim(pod.pod, cluster.snapshot.all(ResourceClaim))
+        return ExtendedResources(pod.pod, amounts, classes, leftover_claim, self.release.minor)
 
-    def _update_cache(self, cluster: ClusterView, wanted: object) -> _AttemptCache:
-        source = cluster.snapshot.all(ResourceSlice), cluster.snapshot.all(DeviceTaintRule)
-        latest = self._latest
-        if latest is None or latest.inventory.source != source:
-            latest = _AttemptCache(Inventory(*source, features_of(self.release)), wanted, {})
-        elif latest.wanted != wanted:
-            latest = _AttemptCache(latest.inventory, wanted, {})
-        self._latest = latest
-        return latest
+    def _update_cache(self, cluster: ClusterView, cache_key: object) -> _AttemptCache:
+        """Return the cache for this attempt, keeping what is still valid from the last attempt."""
+        slices = cluster.snapshot.all(ResourceSlice)
+        taint_rules = cluster.snapshot.all(DeviceTaintRule)
+        cache = self._latest_cache
+        if cache is None or cache.inventory.source != (slices, taint_rules):
+            inventory = Inventory(slices, taint_rules, features_of(self.release))
+            cache = _AttemptCache(inventory, cache_key, {})
+        elif cache.cache_key != cache_key:
+            cache = _AttemptCache(cache.inventory, cache_key, {})
+        self._latest_cache = cache
+        return cache
 
     def filter(self, state: PodDevices, node: NodeView) -> Sequence[Cause]:
-        """Return why the pod cannot get its devices on the node."""
-        causes = self.result(state, node)[0]
+        """Return why the pod cannot get its devices on the node; empty if it can."""
+        causes, _ = self.result(state, node)
         if state.features.node_resources and not causes:
+            # The chosen devices may consume the node's cpu or memory, beyond the pod's requests.
             return tuple(check_node_resources(state.pod, state, node, Accounting.of(self.release)))
         return causes
 
     def add_details(
         self, state: PodDevices, node: NodeView, causes: Sequence[Cause]
     ) -> Sequence[Cause]:
-        """Return the causes with what the search found out about each device."""
+        """Return the causes with details for display: why each device cannot serve the pod."""
         return [
             with_findings(cause, state, node) if isinstance(cause, TooFewDevices) else cause
             for cause in causes
         ]
 
     def result(self, state: PodDevices, node: NodeView) -> Result:
-        """Return why the node lacks devices for the pod, or the devices that the pod would get."""
-        known = state.results.get(node.name)
-        if known is not None and known[0] is node.node:
-            return known[1]
-        held = state.holders_on(node)
-        earlier = state.earlier.get(node.name)
-        if earlier is None or earlier[0] is not node.node or earlier[1] != held:
-            earlier = state.earlier[node.name] = node.node, held, self._search(state, node)
-        state.results[node.name] = node.node, earlier[2]
-        return earlier[2]
+        """Return why the node lacks devices for the pod, and the devices that the pod would get.
+
+        At most one of the two is non-empty. The node is searched only if no valid result is cached.
+        """
+        from_this_attempt = state.results.get(node.name)
+        if from_this_attempt is not None:
+            searched_node, result = from_this_attempt
+            if searched_node is node.node:
+                return result
+
+        # An earlier attempt's result holds while the same claims hold the node's devices.
+        holders = state.holders_on(node)
+        from_earlier_attempt = state.earlier.get(node.name)
+        if from_earlier_attempt is not None:
+            searched_node, earlier_holders, result = from_earlier_attempt
+            if searched_node is node.node and earlier_holders == holders:
+                state.results[node.name] = node.node, result
+                return result
+
+        result = self._search(state, node)
+        state.earlier[node.name] = node.node, holders, result
+        state.results[node.name] = node.node, result
+        return result
 
     def _search(self, state: PodDevices, node: NodeView) -> Result:
-        resources = _by_devices(state, node)
+        """Find devices for the unallocated claims, then check that the node can use the others."""
+        resources = _resources_needing_devices(state, node)
         if isinstance(resources, Cause):
             return (resources,), ()
         wanted = state.wanted
         if state.extended is not None:
             if not resources and not state.claims:
-                return (), ()
+                return (), ()  # the node has the extended resources itself, so no device is needed
             wanted = (*wanted, state.extended.claim(resources))
-        causes, chosen = self._allocate(state, wanted, resources, node) if wanted else ((), ())
-        if not causes:
-            elsewhere = (claim.problem(node) for claim in state.placed)
-            causes = tuple(problem for problem in elsewhere if problem is not None)
-        return (causes, ()) if causes else ((), chosen)
+
+        chosen: Allocation = ()
+        if wanted:
+            causes, chosen = self._allocate(state, wanted, resources, node)
+            if causes:
+                return causes, ()
+        claim_problems = (claim.problem(node) for claim in state.placed)
+        causes = tuple(problem for problem in claim_problems if problem is not None)
+        if causes:
+            return causes, ()
+        return (), chosen
 
     def _allocate(
         self,
@@ -192,62 +242,74 @@ class Allocator:
         resources: tuple[str, ...],
         node: NodeView,
     ) -> Result:
-        names = tuple(claim.key for claim in state.wanted)
+        """Search the node for devices for the claims `wanted`.
+
+        `resources` are the extended resources that one of those claims stands for. Raises
+        CycleError if the real scheduler would end the whole scheduling attempt with an error.
+        """
+        claim_keys = tuple(claim.key for claim in state.wanted)
         search = state.search(wanted, node, self._max_steps)
         try:
             if search.run():
                 return (), tuple(tuple(devices) for devices in search.holdings.chosen)
         except AbortedError as error:
-            is_local = state.features.pools_fail_node_only and isinstance(
-                error.cause, PoolBlocksAll
+            cause = error.cause
+            fails_node_only = state.features.pools_fail_node_only and isinstance(
+                cause, PoolBlocksAll
             )
-            if is_local or error.cause.outcome is FilterResult.NOT_CHECKED:
-                return (error.cause,), ()
-            raise self._error(error.cause) from None
+            # NOT_CHECKED is something that kschedx cannot evaluate, not an error of the scheduler.
+            if fails_node_only or cause.outcome is FilterResult.NOT_CHECKED:
+                return (cause,), ()
+            raise self._cycle_error(cause) from None
         except TooLongError:
             seconds = math.ceil(self.filter_seconds)
             too_long = SearchTooLong(
-                names, resources, state.classes, node=node.name, limit_seconds=seconds
+                claim_keys, resources, state.classes, node=node.name, limit_seconds=seconds
             )
+            # From 1.36 on, a timeout fails the whole attempt. Before, it rejects only this node.
             if self.release.minor >= 36:
-                raise self._error(with_findings(too_long, state, node)) from None
+                raise self._cycle_error(with_findings(too_long, state, node)) from None
             return (too_long,), ()
-        invalid = self.release.minor >= 35 and any(pool.problem for pool in search.pools)
-        return (NoDevices(names, resources, state.classes, invalid_pools=invalid),), ()
+        # From 1.35 on, the scheduler has a separate message for a node with an invalid pool.
+        blames_pools = self.release.minor >= 35 and any(pool.problem for pool in search.pools)
+        return (NoDevices(claim_keys, resources, state.classes, invalid_pools=blames_pools),), ()
 
     @property
     def _max_steps(self) -> int:
-        limited = self.filter_seconds and self.release.enabled("DRASchedulerFilterTimeout")
-        return math.ceil(self.filter_seconds * STEPS_PER_SECOND) if limited else sys.maxsize
+        """The number of search steps that the real scheduler could take before its timeout."""
+        has_timeout = self.filter_seconds and self.release.enabled("DRASchedulerFilterTimeout")
+        return math.ceil(self.filter_seconds * STEPS_PER_SECOND) if has_timeout else sys.maxsize
 
-    def _error(self, cause: Cause) -> CycleError:
+    def _cycle_error(self, cause: Cause) -> CycleError:
         text = text_of(cause, self.release)
         return CycleError(f'running "{self.plugin}" filter plugin: {text}', cause)
 
 
-def _by_devices(state: PodDevices, node: NodeView) -> tuple[str, ...] | Cause:
+def _resources_needing_devices(state: PodDevices, node: NodeView) -> tuple[str, ...] | Cause:
     """Return the pod's extended resources that must come from DRA devices on this node.
 
-    Returns a LeftoverClaim cause instead if an earlier ResourceClaim for them still exists.
+    Returns a cause instead if an earlier scheduling attempt has left a ResourceClaim for them, or
+    if neither the node nor a DeviceClass offers one of them.
     """
     if state.extended is None:
         return ()
-    earlier = state.extended.earlier
-    if earlier is not None and earlier.spec.devices.requests:
-        return LeftoverClaim(f"{earlier.namespace}/{earlier.name}")
+    leftover = state.extended.earlier
+    if leftover is not None and leftover.spec.devices.requests:
+        return LeftoverClaim(f"{leftover.namespace}/{leftover.name}")
     return state.extended.by_devices(node)
 
 
-def _unread(cluster: ClusterView) -> SnapshotLacks | None:
+def _find_missing_input(cluster: ClusterView) -> SnapshotLacks | None:
     """Return a SnapshotLacks cause if the snapshot cannot show which devices are free.
 
     That happens if it does not include the ResourceSlices, DeviceClasses or ResourceClaims needed.
     Otherwise, returns None.
     """
     snapshot = cluster.snapshot
-    for kind, what in ((ResourceSlice, "the devices of the nodes"), (DeviceClass, "")):
+    for kind, needed_for in ((ResourceSlice, "the devices of the nodes"), (DeviceClass, "")):
         if not snapshot.read(kind):
-            return SnapshotLacks(kind.kind_name, what)
+            return SnapshotLacks(kind.kind_name, needed_for)
+    # Claims in any namespace can hold devices. Unread ones matter where a pod refers to a claim.
     for namespace in cluster.namespaces_with_pods:
         if not snapshot.read(ResourceClaim, namespace) and any(
             pod.pod.spec.resource_claims

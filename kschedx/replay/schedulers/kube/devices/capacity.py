@@ -1,5 +1,10 @@
 """Computes how much of a shared device's capacity, such as memory, a request consumes.
 
+With the feature DRAConsumableCapacity, several claims can share one device. The capacity's
+`requestPolicy` may round a request up: with a minimum of 1Gi and a step of 1Gi, a request for
+1500Mi consumes 2Gi. Amounts are integers in units of 10^-9 ("nano"), so that fractions are exact.
+Upstream rounds in int64, so this module also mirrors its overflows and its errors.
+
 Upstream: dynamic-resource-allocation structured/internal/incubating/consumable_capacity.go
 (v0.36.8, v0.37.3, v0.38.0-rc.0).
 Differences: none.
@@ -29,9 +34,11 @@ from kschedx.model.api.quantity import (
 from kschedx.replay.schedulers.kube.devices.features import Features
 
 NANO: Final = 10**9
-_MILLI: Final = 10**6
+"""The number of nano units in one whole unit."""
+_NANO_PER_MILLI: Final = 10**6
 _MIN_INT64: Final = -(2**63)
-_BEYOND: Final = "capacity request cannot be represented in the device's range arithmetic"
+_OVERFLOW_TEXT: Final = "capacity request cannot be represented in the device's range arithmetic"
+"""The beginning of upstream's message for a request that cannot be rounded in an int64."""
 
 
 class NotCountableError(Exception):
@@ -50,7 +57,9 @@ class Share(Record):
     """The amount of one device capacity that a request consumes."""
 
     nano: int
+    """The amount in units of 10^-9."""
     text: str
+    """The amount as a Kubernetes quantity, such as "2Gi"."""
     allowed: bool = True
     """Whether the `requestPolicy` of the device's capacity allows this amount."""
 
@@ -66,33 +75,38 @@ def shares(
     if any(name not in capacities for name in requests):
         return None
     return {
-        name: _share(name, requests.get(name), capacity, features)
+        name: _share_of_capacity(name, requests.get(name), capacity, features)
         for name, capacity in capacities.items()
     }
 
 
-def _share(
+def _share_of_capacity(
     name: str, request: Quantity | None, capacity: DeviceCapacity, features: Features
 ) -> Share:
+    """Return how much a request consumes of the device capacity with this name.
+
+    `request` is the requested amount, or None if the request does not mention the capacity.
+    """
     policy = capacity.request_policy
-    taken: tuple[int, str]
     if request is None:
+        # The request gets the policy's default, or else the whole capacity.
         default = policy.default if policy is not None else None
-        taken = _amount_and_text(capacity.value if default is None else default)
+        nano, text = _amount_and_text(capacity.value if default is None else default)
     elif to_nano(request) < 0 and features.capacity_by_domain:
         raise NotCountableError(
             name, f"capacity value is negative: request {canonical_quantity(request)}"
         )
     elif policy is None:
-        taken = _amount_and_text(request)
+        nano, text = _amount_and_text(request)
     elif policy.valid_range is not None and policy.valid_range.min is not None:
-        taken = _round_into_range(name, request, policy.valid_range, features)
+        nano, text = _round_into_range(name, request, policy.valid_range, features)
     else:
+        # Round up to the first of `validValues` that is large enough, if there is one.
         enough = (value for value in policy.valid_values if to_nano(value) >= to_nano(request))
-        taken = _amount_and_text(next(enough, request))
-    if taken[0] < 0 and features.counts_strictly:
+        nano, text = _amount_and_text(next(enough, request))
+    if nano < 0 and features.counts_strictly:
         raise NotCountableError(name, "capacity value is negative")
-    return Share(*taken, allowed=policy is None or _allows(policy, taken[0], features))
+    return Share(nano, text, allowed=policy is None or _policy_allows(policy, nano, features))
 
 
 def _amount_and_text(quantity: Quantity) -> tuple[int, str]:
@@ -108,80 +122,115 @@ def _round_into_range(
     `step`, if the range has one. Returns the result as a pair: an integer in units of 10^-9, and
     the same amount as text.
     """
-    least = valid.min or 0
-    if to_nano(request) < to_nano(least):
-        return _amount_and_text(least)
+    minimum = valid.min or 0
+    if to_nano(request) < to_nano(minimum):
+        return _amount_and_text(minimum)
     if valid.step is None:
         return _amount_and_text(request)
-    if features.thousandths and _in_thousandths(valid):
-        if to_nano(request) % _MILLI or to_nano(request) // _MILLI > MAX_INT64:
-            raise NotCountableError(
-                name,
-                f"{_BEYOND}: request {canonical_quantity(request)} "
-                "is not a representable milli value",
-            )
-        value = _round_up_to_step(
-            to_nano(request) // _MILLI, to_nano(least) // _MILLI, to_nano(valid.step) // _MILLI
-        )
-        if value > MAX_INT64:
-            raise NotCountableError(
-                name,
-                f"{_BEYOND}: rounding request {canonical_quantity(request)} "
-                "up to the next step passes the "
-                "milli-value range",
-            )
-        return value * _MILLI, format_as_stored(value, suffix_of(valid.step))
-    if features.counts_strictly and to_nano(request) > MAX_INT64 * NANO:
+    if features.thousandths and _is_countable_in_thousandths(valid):
+        return _round_in_thousandths(name, request, minimum, valid.step)
+    return _round_in_whole_units(name, request, minimum, valid.step, features)
+
+
+def _round_in_thousandths(
+    name: str, request: Quantity, minimum: Quantity, step: Quantity
+) -> tuple[int, str]:
+    """Round a request up to the next step, in thousandths. Return it as (nano units, text)."""
+    if to_nano(request) % _NANO_PER_MILLI or to_nano(request) // _NANO_PER_MILLI > MAX_INT64:
         raise NotCountableError(
-            name, f"{_BEYOND}: request {canonical_quantity(request)} exceeds MaxInt64"
+            name,
+            f"{_OVERFLOW_TEXT}: request {canonical_quantity(request)} "
+            "is not a representable milli value",
         )
     value = _round_up_to_step(
-        *(wrap_int64(to_whole_units(amount)) for amount in (request, least, valid.step))
+        to_nano(request) // _NANO_PER_MILLI,
+        to_nano(minimum) // _NANO_PER_MILLI,
+        to_nano(step) // _NANO_PER_MILLI,
+    )
+    if value > MAX_INT64:
+        raise NotCountableError(
+            name,
+            f"{_OVERFLOW_TEXT}: rounding request {canonical_quantity(request)} "
+            "up to the next step passes the "
+            "milli-value range",
+        )
+    return value * _NANO_PER_MILLI, format_as_stored(value, suffix_of(step))
+
+
+def _round_in_whole_units(
+    name: str, request: Quantity, minimum: Quantity, step: Quantity, features: Features
+) -> tuple[int, str]:
+    """Round a request up to the next step, in whole units. Return it as (nano units, text).
+
+    Releases that do not check for an overflow let the amount wrap around, as an int64 does.
+    """
+    if features.counts_strictly and to_nano(request) > MAX_INT64 * NANO:
+        raise NotCountableError(
+            name, f"{_OVERFLOW_TEXT}: request {canonical_quantity(request)} exceeds MaxInt64"
+        )
+    value = _round_up_to_step(
+        wrap_int64(to_whole_units(request)),
+        wrap_int64(to_whole_units(minimum)),
+        wrap_int64(to_whole_units(step)),
     )
     if features.counts_strictly and value > MAX_INT64:
         raise NotCountableError(
             name,
-            f"{_BEYOND}: rounding request {canonical_quantity(request)} "
+            f"{_OVERFLOW_TEXT}: rounding request {canonical_quantity(request)} "
             "up to the next step passes MaxInt64",
         )
     value = wrap_int64(value)
-    binary = not features.counts_strictly or str(valid.step).endswith("i")
-    return value * NANO, _whole_text(value, binary=binary)
+    # Older releases always use binary suffixes, such as Gi. Newer ones follow the step's suffix.
+    binary = not features.counts_strictly or str(step).endswith("i")
+    return value * NANO, _format_whole_units(value, binary=binary)
 
 
-def _round_up_to_step(request: int, least: int, step: int) -> int:
-    return least + -(-(request - least) // max(step, 1)) * step
+def _round_up_to_step(request: int, minimum: int, step: int) -> int:
+    """Return `minimum` plus the fewest whole steps that reach `request`."""
+    return minimum + _divide_rounding_up(request - minimum, max(step, 1)) * step
 
 
-def _whole_text(value: int, *, binary: bool) -> str:
+def _divide_rounding_up(dividend: int, divisor: int) -> int:
+    return -(-dividend // divisor)
+
+
+def _format_whole_units(value: int, *, binary: bool) -> str:
+    """Format a number of whole units as a quantity, with a suffix such as Gi if `binary`."""
     if value == _MIN_INT64:
         return str(value)
     return format_exact(STORAGE, value) if binary else canonical_quantity(value)
 
 
-def _in_thousandths(valid: CapacityRequestPolicyRange) -> bool:
+def _is_countable_in_thousandths(valid: CapacityRequestPolicyRange) -> bool:
     """Return whether the range's `min`, `max` and `step` can be counted in thousandths.
 
     Each must be a whole number of thousandths, and that number must fit an int64.
     """
-    given = [to_nano(value) for value in (valid.min, valid.max, valid.step) if value is not None]
-    return all(value % _MILLI == 0 and abs(value) // _MILLI <= MAX_INT64 for value in given)
+    amounts = [to_nano(value) for value in (valid.min, valid.max, valid.step) if value is not None]
+    return all(
+        value % _NANO_PER_MILLI == 0 and abs(value) // _NANO_PER_MILLI <= MAX_INT64
+        for value in amounts
+    )
 
 
-def _allows(policy: CapacityRequestPolicy, taken: int, features: Features) -> bool:
-    """Return whether a capacity's `requestPolicy` allows the amount `taken`.
+def _policy_allows(policy: CapacityRequestPolicy, consumed: int, features: Features) -> bool:
+    """Return whether a capacity's `requestPolicy` allows the amount `consumed`, in nano units.
 
     Upstream: violatesPolicy.
     """
-    if policy.default is not None and to_nano(policy.default) == taken:
+    if policy.default is not None and to_nano(policy.default) == consumed:
         return True
-    valid = policy.valid_range
-    if valid is None:
-        return not policy.valid_values or taken in map(to_nano, policy.valid_values)
-    if valid.max is not None and taken > to_nano(valid.max):
+    valid_range = policy.valid_range
+    if valid_range is None:
+        return not policy.valid_values or consumed in map(to_nano, policy.valid_values)
+    if valid_range.max is not None and consumed > to_nano(valid_range.max):
         return False
-    if valid.step is None:
+    if valid_range.step is None:
         return True
-    unit = _MILLI if features.thousandths and _in_thousandths(valid) else NANO
-    above = -(-taken // unit) - -(-to_nano(valid.min or 0) // unit)
-    return above % max(-(-to_nano(valid.step) // unit), 1) == 0
+    in_thousandths = features.thousandths and _is_countable_in_thousandths(valid_range)
+    unit = _NANO_PER_MILLI if in_thousandths else NANO
+    # The amount must be a whole number of steps above the minimum, after rounding each to `unit`.
+    amount = _divide_rounding_up(consumed, unit)
+    minimum = _divide_rounding_up(to_nano(valid_range.min or 0), unit)
+    step = _divide_rounding_up(to_nano(valid_range.step), unit)
+    return (amount - minimum) % max(step, 1) == 0

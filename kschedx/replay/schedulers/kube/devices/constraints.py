@@ -1,5 +1,9 @@
 """The matchAttribute and distinctAttribute constraints on the devices of one claim.
 
+A ResourceClaim can demand, for example, that its GPU and its network card are on the same NUMA
+node. The device search adds each device that it tries to the claim's constraints, and removes the
+device again when it backtracks.
+
 Upstream: dynamic-resource-allocation structured/internal/incubating allocator_incubating.go,
 constraint.go (v0.36.8, v0.38.0-rc.0), matchAttributeConstraint, distinctAttributeConstraint.
 Differences: none.
@@ -15,42 +19,56 @@ Request = tuple[str, str]
 """A device request as (request name, subrequest name or "")."""
 
 
-def _concerns(requests: Collection[str], request: Request) -> bool:
-    name, alternative = request
+def _applies_to(constrained_requests: Collection[str], request: Request) -> bool:
+    """Return whether a constraint that lists these request names applies to `request`."""
+    name, subrequest = request
     return (
-        not requests
-        or name in requests
-        or (alternative != "" and f"{name}/{alternative}" in requests)
+        not constrained_requests  # an empty list means all requests of the claim
+        or name in constrained_requests
+        or (subrequest != "" and f"{name}/{subrequest}" in constrained_requests)
     )
 
 
 def elements(value: Attribute) -> frozenset[tuple[type, Scalar]]:
-    """Return the elements of a list, or the value as the only one, each with its type.
+    """Return an attribute's value as a set: the elements of a list, or else the value itself.
 
-    Unlike in Python, True does not equal 1. A value of an unknown type has no elements.
+    Each element is paired with its type, because True would otherwise equal 1. The set is empty
+    for None, which stands for a value of a type that the scheduler does not know.
     """
-    values = () if value is None else value if isinstance(value, tuple) else (value,)
-    return frozenset((type(each), each) for each in values)
+    if value is None:
+        return frozenset()
+    values = value if isinstance(value, tuple) else (value,)
+    return frozenset((type(element), element) for element in values)
 
 
 @dataclass(eq=False)
 class Constraint:
-    """The constraint that the devices of a ResourceClaim have the same value of an attribute.
+    """A matchAttribute or distinctAttribute constraint, with the values of the devices so far.
 
-    Lists must have an element that is in all of them.
+    With matchAttribute, the devices must have the same value of the attribute. If the values are
+    lists, they must have an element in common.
     """
 
     attribute: str
     requests: Collection[str]
+    """The names of the requests that the constraint applies to; empty for all of the claim."""
     distinct: bool = False
-    """Whether it demands the opposite: that no two devices have the same value."""
+    """True for distinctAttribute, which demands that no two devices have the same value."""
     remembers_values: bool = True
     """Whether a new device is compared with all chosen ones, not only the last of each request."""
     _values: dict[object, Attribute] = field(default_factory=dict)
-    _devices: int = 0
+    """The attribute values of the devices added so far.
+
+    The key is the device's sequence number, or the request's name if `remembers_values` is false.
+    """
+    _device_count: int = 0
 
     def add(self, request: Request, device: PublishedDevice) -> bool:
-        if not _concerns(self.requests, request):
+        """Add a device for a request and return True, unless that violates the constraint.
+
+        A device that lacks the attribute always violates a constraint that applies to the request.
+        """
+        if not _applies_to(self.requests, request):
             return True
         try:
             value = device.attribute(self.attribute)
@@ -58,24 +76,29 @@ class Constraint:
             return False
         if self._values and self._conflicts(value):
             return False
-        self._values[self._devices if self.remembers_values else request[0]] = value
-        self._devices += 1
+        request_name, _ = request
+        key = self._device_count if self.remembers_values else request_name
+        self._values[key] = value
+        self._device_count += 1
         return True
 
     def _conflicts(self, value: Attribute) -> bool:
-        values = elements(value)
-        others = map(elements, self.chosen_values())
+        """Return whether a new device's attribute value conflicts with those of earlier devices."""
+        new_elements = elements(value)
+        earlier_elements = map(elements, self.chosen_values())
         if self.distinct:
-            return not values or not all(map(values.isdisjoint, others))
-        return not values.intersection(*others)
+            return not new_elements or not all(map(new_elements.isdisjoint, earlier_elements))
+        return not new_elements.intersection(*earlier_elements)
 
     def remove(self, request: Request) -> None:
         """Remove the device that was last added for the request."""
-        if _concerns(self.requests, request):
-            self._devices -= 1
-            self._values.pop(self._devices if self.remembers_values else request[0], None)
+        if _applies_to(self.requests, request):
+            self._device_count -= 1
+            request_name, _ = request
+            key = self._device_count if self.remembers_values else request_name
+            self._values.pop(key, None)
 
     def chosen_values(self) -> Iterator[Attribute]:
-        """Yield the attribute values of the devices added so far; each once if they must match."""
+        """Yield the attribute values of the devices so far; for matchAttribute, no duplicates."""
         values = self._values.values()
         return iter(values if self.distinct else dict.fromkeys(values))

@@ -1,5 +1,9 @@
 """The features and behaviours of the DRA allocator in each release.
 
+Whether a pod gets its devices can depend on the scheduler's version and feature gates, and kschedx
+reproduces each release, including its quirks. The allocator's code asks a `Features` object which
+behaviour applies, and `features_of` says which releases have it.
+
 Upstream: dynamic-resource-allocation structured/internal/incubating (v0.34.4, v0.35.4, v0.35.12,
 v0.36.8, v0.37.3, v0.38.0-rc.0).
 Differences: in 1.35, upstream switches to another allocator if DRAConsumableCapacity or
@@ -14,12 +18,20 @@ class Features(Record):
     """The DRA allocator's feature gates, and its behaviours that differ between releases."""
 
     admin_access: bool
+    """Whether requests can set `adminAccess`. Upstream: DRAAdminAccess."""
     alternatives: bool
     """Whether requests can use firstAvailable. Upstream: DRAPrioritizedList."""
     partitions: bool
+    """Whether devices can consume shared counters, as the partitions of one GPU do.
+
+    Upstream: DRAPartitionableDevices.
+    """
     taints: bool
+    """Whether the taints of devices take effect. Upstream: DRADeviceTaints."""
     taint_rules: bool
+    """Whether DeviceTaintRules add taints to devices. Upstream: DRADeviceTaintRules."""
     binding_conditions: bool
+    """Whether devices can have `bindingConditions`, which must be true before the pod is bound."""
     shares: bool
     """Whether several claims can share a device, each requesting part of its capacity.
 
@@ -31,7 +43,10 @@ class Features(Record):
     Upstream: DRAOptionalNodeOperations.
     """
     allocates_optional_operations: bool | None
-    """Whether such a device can be allocated; None if the search does not look at the field."""
+    """Whether a device that sets `skipNodeOperations` can be allocated.
+
+    None if the device search does not look at that field.
+    """
     lists: bool
     """Whether an attribute can be a list. Upstream: DRAListTypeAttributes."""
     thousandths: bool
@@ -53,6 +68,7 @@ class Features(Record):
     counts_strictly: bool
     """Whether a capacity that is negative or overflows 64 bits aborts the attempt."""
     distinct: bool
+    """Whether the allocator supports `distinctAttribute` constraints."""
     combinations: bool
     """Whether the device search tries each set of devices only once, not in every order.
 
@@ -75,11 +91,14 @@ class Features(Record):
     admin_access_is_free: bool
     """Whether admin access consumes neither the capacity of a device nor shared counters."""
     shares_block_whole: bool
-    """Whether a device that can no longer be shared is in use while a claim has a share of it."""
+    """Whether existing shares block a device that no longer allows multiple allocations."""
     capacity_by_domain: bool
-    """Whether a capacity's name means the same with and without the driver's name as its domain."""
+    """Whether "memory" and "<driver name>/memory" name the same capacity of a device."""
     pools_fail_node_only: bool
-    """Whether an unusable pool fails `allocationMode: All` on its nodes, not the whole attempt."""
+    """Whether an unusable pool makes `allocationMode: All` fail only on the pool's nodes.
+
+    If false, the whole scheduling attempt ends with an error.
+    """
     distinct_compares_all: bool
     """Whether `distinctAttribute` compares a new device with all devices chosen for a request.
 
@@ -96,22 +115,30 @@ class Features(Record):
 
 def features_of(release: Release) -> Features:
     """Return the allocator's features for a release and its feature gates."""
-    on = release.enabled
+    enabled = release.enabled
     minor = release.minor
-    optional = on("DRAOptionalNodeOperations")
+
+    allocates_optional_operations: bool | None = enabled("DRAOptionalNodeOperations")
+    if not allocates_optional_operations and minor < 38:
+        allocates_optional_operations = None
+    # Two behaviours of later releases are also in the patch releases from 1.35.12 and 1.36.8 on.
+    has_backports = (minor == 35 and release.since(35, 12)) or (
+        minor == 36 and release.since(36, 8)
+    )
     return Features(
-        admin_access=on("DRAAdminAccess"),
-        alternatives=on("DRAPrioritizedList"),
-        partitions=on("DRAPartitionableDevices"),
-        taints=on("DRADeviceTaints"),
-        taint_rules=on("DRADeviceTaintRules"),
-        binding_conditions=on("DRADeviceBindingConditions") and on("DRAResourceClaimDeviceStatus"),
-        shares=on("DRAConsumableCapacity"),
+        admin_access=enabled("DRAAdminAccess"),
+        alternatives=enabled("DRAPrioritizedList"),
+        partitions=enabled("DRAPartitionableDevices"),
+        taints=enabled("DRADeviceTaints"),
+        taint_rules=enabled("DRADeviceTaintRules"),
+        binding_conditions=enabled("DRADeviceBindingConditions")
+        and enabled("DRAResourceClaimDeviceStatus"),
+        shares=enabled("DRAConsumableCapacity"),
         optional_operations=minor >= 37,
-        allocates_optional_operations=optional if optional or minor >= 38 else None,
+        allocates_optional_operations=allocates_optional_operations,
         lists=minor >= 38,
-        thousandths=on("DRAFractionalCapacityRange"),
-        node_resources=minor >= 37 and on("DRANodeAllocatableResources"),
+        thousandths=enabled("DRAFractionalCapacityRange"),
+        node_resources=minor >= 37 and enabled("DRANodeAllocatableResources"),
         returns_counters=minor >= 36,
         shares_keep_counters=minor >= 37,
         counts_strictly=minor >= 37,
@@ -121,13 +148,12 @@ def features_of(release: Release) -> Features:
         separate_counters=minor >= 35,
         counters_apply_to_all_nodes=minor in (35, 36),
         ignores_groups=minor >= 37,
-        admin_access_not_exclusive=minor >= 38
-        or (minor in (35, 36) and release.since(minor, {35: 12, 36: 8}[minor])),
+        admin_access_not_exclusive=minor >= 38 or has_backports,
         admin_access_is_free=minor >= 38,
         shares_block_whole=minor >= 38,
         capacity_by_domain=minor >= 38,
         pools_fail_node_only=minor >= 38,
         distinct_compares_all=minor >= 37,
-        limit_by_request=release.since(35, 12) and (minor != 36 or release.since(36, 8)),
+        limit_by_request=minor >= 37 or has_backports,
         whole_capacity=minor >= 37,
     )

@@ -1,5 +1,10 @@
 """Details for a failed device allocation: why each device on the node cannot serve a request.
 
+The real scheduler says only "cannot allocate all claims". To tell the user more, such as "n1 has 2
+devices, all in use by prod/a", this module checks every device against every request of the pod.
+An "obstacle" is the first reason why a request cannot get a device. The "findings" of a request
+are the node's devices, grouped by their obstacle.
+
 Upstream: dynamic-resource-allocation structured/internal/incubating/allocator_incubating.go
 (v0.37.3), allocateDevice.
 Differences: selectors are checked first, so a device is reported as in use only if it matches them.
@@ -52,42 +57,46 @@ def with_findings(cause: C, state: PodDevices, node: NodeView) -> C:
     wanted = state.wanted
     if state.extended is not None and cause.resources:
         wanted = (*wanted, state.extended.claim(cause.resources))
-    alone = _Findings(state.search(wanted, node, _MAX_SEARCH_STEPS))
-    alone.search.prepare()
-    requests = tuple(
-        alone.of(place, request)
-        for place, claim in enumerate(wanted)
-        for alternatives in claim.requests
-        for request in alternatives
-    )
+
+    # This search is prepared but not run, so each request is checked as if it were the only one.
+    search = state.search(wanted, node, _MAX_SEARCH_STEPS)
+    search.prepare()
+    finder = _ObstacleFinder(search)
+    requests: list[RequestFindings] = []
+    for claim_index, claim in enumerate(wanted):
+        for alternatives in claim.requests:
+            requests += [finder.findings_for(claim_index, request) for request in alternatives]
+
     unusable = [
         UnusablePool(*pool.id, pool.slices, pool.expected, pool.problem)
-        for pool in alone.search.pools
+        for pool in search.pools
         if not pool.usable or not pool.devices
     ]
     ignored = [UnusablePool(*pool, gate=PARTITIONS) for pool in state.inventory.ignored_pools(node)]
-    cause = replace(cause, requests=requests, pools=(*unusable, *ignored))
+    cause = replace(cause, requests=tuple(requests), pools=(*unusable, *ignored))
     if cause.missing:
         return cause
+    # There are enough devices for each request on its own, so only their combination fails.
     return replace(cause, stopped_at=_deepest_dead_end(state, node, wanted))
 
 
-class _Findings:
-    """A helper that explains, for each device, why a device request cannot get it."""
+class _ObstacleFinder:
+    """Explains, for each device, why a request cannot get it in the current state of a search.
+
+    `claim_index` is always the position of the request's claim among the claims of the search. The
+    methods that look for an obstacle return None if they find none.
+    """
 
     def __init__(self, search: DeviceSearch) -> None:
         self.search = search
         self.holdings = search.holdings
 
-    def of(self, place: int, request: WantedRequest) -> RequestFindings:
-        """Group the node's devices by why the request cannot use them.
-
-        `place` is the index of the request's claim.
-        """
+    def findings_for(self, claim_index: int, request: WantedRequest) -> RequestFindings:
+        """Group the node's devices by their pool and by why the request cannot use them."""
         groups: dict[tuple[str, str, DeviceObstacle | None], list[str]] = {}
         for device in self.search.candidates:
             if self.search.reaches(device):
-                key = (*device.pool, self._obstacle(place, request, device))
+                key = (*device.pool, self._first_obstacle(claim_index, request, device))
                 groups.setdefault(key, []).append(device.spec.name)
         return RequestFindings(
             request.claim,
@@ -101,8 +110,8 @@ class _Findings:
             ),
         )
 
-    def _obstacle(
-        self, place: int, request: WantedRequest, device: PublishedDevice
+    def _first_obstacle(
+        self, claim_index: int, request: WantedRequest, device: PublishedDevice
     ) -> DeviceObstacle | None:
         features = self.holdings.features
         if device.counters and not features.partitions:
@@ -111,24 +120,29 @@ class _Findings:
             return FeatureOff("DRADeviceBindingConditions")
         try:
             if not request.matches(device):
-                return _not_selected(request, device)
-            short = self._capacity(request, device) if features.shares else None
-        except AbortedError:  # of a device in use, which the scheduler never asks
-            short = None
+                return _selector_obstacle(request, device)
+            capacity_obstacle = (
+                self._capacity_obstacle(request, device) if features.shares else None
+            )
+        except AbortedError:
+            # These checks can fail for a device in use. The scheduler skips such a device before
+            # it runs them, so its search never met this error.
+            capacity_obstacle = None
         taint = untolerated_taint(device, request) if features.taints else None
         return (
-            self._in_use(place, request, device)
-            or short
-            or self._unsupported(device)
-            or self._counter(request, device)
+            self._in_use_obstacle(claim_index, request, device)
+            or capacity_obstacle
+            or self._feature_obstacle(device)
+            or self._counter_obstacle(request, device)
             or (_taint_obstacle(*taint) if taint is not None else None)
-            or self._constraint(place, request, device)
+            or self._constraint_obstacle(claim_index, request, device)
         )
 
-    def _in_use(
-        self, place: int, request: WantedRequest, device: PublishedDevice
+    def _in_use_obstacle(
+        self, claim_index: int, request: WantedRequest, device: PublishedDevice
     ) -> DeviceObstacle | None:
-        if not self.holdings.busy(place, request, device):
+        """Say who holds the device: another request of this pod, or a claim in the cluster."""
+        if not self.holdings.busy(claim_index, request, device):
             return None
         for claim, devices in zip(self.search.claims, self.holdings.chosen, strict=True):
             for chosen in devices:
@@ -137,70 +151,80 @@ class _Findings:
         holder = self.holdings.allocated.holders(device.id)[0]
         return InUse(f"{holder.namespace}/{holder.name}", users(holder))
 
-    def _unsupported(self, device: PublishedDevice) -> DeviceObstacle | None:
+    def _feature_obstacle(self, device: PublishedDevice) -> DeviceObstacle | None:
+        """Report a device with `skipNodeOperations` that the scheduler or node does not support."""
         if self.holdings.is_supported(device):
             return None
+        # If the scheduler has the feature, it is the node that lacks it.
         on_node = bool(self.holdings.features.allocates_optional_operations)
         return FeatureOff(OPTIONAL_OPERATIONS, on_node)
 
-    def _capacity(self, request: WantedRequest, device: PublishedDevice) -> DeviceObstacle | None:
+    def _capacity_obstacle(
+        self, request: WantedRequest, device: PublishedDevice
+    ) -> DeviceObstacle | None:
+        """Report the device's first capacity, such as memory, that cannot serve the request."""
         needed = shares_of(request, device, self.holdings.features)
-        if needed is None:
+        if needed is None:  # the request names a capacity that the device does not have
             amounts = request.capacity_on(device, self.holdings.features)
             name = next(name for name in amounts if name not in device.capacities)
             return CapacityShort(name, canonical_quantity(amounts[name]), None, None)
         for name, share in needed.items():
-            left = self.holdings.capacity_left(request, device, name)
-            if not share.allowed or share.nano > left:
+            available = self.holdings.capacity_left(request, device, name)
+            if not share.allowed or share.nano > available:
                 total = device.spec.capacity[name].value
                 return CapacityShort(
                     name,
                     share.text,
-                    _format_amount(left, total),
+                    _format_amount(available, total),
                     canonical_quantity(total),
-                    self._holders([device]),
+                    self._holder_keys([device]),
                     refused=not share.allowed,
                 )
         return None
 
-    def _counter(self, request: WantedRequest, device: PublishedDevice) -> DeviceObstacle | None:
+    def _counter_obstacle(
+        self, request: WantedRequest, device: PublishedDevice
+    ) -> DeviceObstacle | None:
+        """Report the first shared counter of the pool that has too little left for the device."""
         if not self.holdings.needs_counters(request, device):
             return None
-        left = self.holdings.counters_left(device.pool)
+        available = self.holdings.counters_left(device.pool)
         pool = next(pool for pool in self.search.pools if pool.id == device.pool)
         for counter, needed in device.counters:
-            if needed > left[counter]:
-                others = (*pool.devices, *pool.elsewhere)
-                sharing = [each for each in others if counter in dict(each.counters)]
+            if needed > available[counter]:
+                pool_devices = (*pool.devices, *pool.elsewhere)
+                sharing = [other for other in pool_devices if counter in dict(other.counters)]
                 total = pool.counters[counter]
                 return CounterShort(
                     *counter,
                     _format_amount(needed),
-                    _format_amount(max(left[counter], 0)),
+                    _format_amount(max(available[counter], 0)),
                     _format_amount(total),
-                    self._holders(sharing),
+                    self._holder_keys(sharing),
                 )
         return None
 
-    def _holders(self, devices: Iterable[PublishedDevice]) -> tuple[str, ...]:
+    def _holder_keys(self, devices: Iterable[PublishedDevice]) -> tuple[str, ...]:
+        """Return the sorted "namespace/name" keys of the claims that hold any of the devices."""
         holders = self.holdings.allocated.holders
         claims = (claim for device in devices for claim in holders(device.id))
         return tuple(sorted({f"{claim.namespace}/{claim.name}" for claim in claims}))
 
-    def _constraint(
-        self, place: int, request: WantedRequest, device: PublishedDevice
+    def _constraint_obstacle(
+        self, claim_index: int, request: WantedRequest, device: PublishedDevice
     ) -> DeviceObstacle | None:
-        for index, constraint in enumerate(self.holdings.constraints[place]):
-            others = tuple(map(_format_attribute, constraint.chosen_values()))
+        """Report the first constraint of the request's claim that the device would violate."""
+        for index, constraint in enumerate(self.holdings.constraints[claim_index]):
+            chosen_values = tuple(map(_format_attribute, constraint.chosen_values()))
             if constraint.add(request.names, device):
-                constraint.remove(request.names)
+                constraint.remove(request.names)  # only a test: leave the search as it was
                 continue
             try:
                 value = _format_attribute(device.attribute(constraint.attribute))
             except KeyError:
                 value = None
             return ConstraintViolated(
-                index, constraint.attribute, constraint.distinct, value, others
+                index, constraint.attribute, constraint.distinct, value, chosen_values
             )
         return None
 
@@ -210,33 +234,34 @@ def _deepest_dead_end(
 ) -> RequestFindings | None:
     """Search again to find out which request makes the allocation fail.
 
-    The search backtracks, so it can get stuck at different requests. The result is the request at
-    which it got furthest, meaning that it had allocated the most devices.
+    The search backtracks, so it can get stuck at different requests. The result describes the
+    request at which it had allocated the most devices. It is None if the search never got stuck.
     """
-    found: RequestFindings | None = None
-    most = -1
+    deepest: RequestFindings | None = None
+    most_devices = -1
 
-    def look(place: int, request: WantedRequest) -> None:
-        nonlocal found, most
-        devices = sum(map(len, search.holdings.chosen))
-        if devices > most:
-            found, most = _Findings(search).of(place, request), devices
+    def on_dead_end(claim_index: int, request: WantedRequest) -> None:
+        nonlocal deepest, most_devices
+        device_count = sum(map(len, search.holdings.chosen))
+        if device_count > most_devices:
+            deepest = _ObstacleFinder(search).findings_for(claim_index, request)
+            most_devices = device_count
 
-    search = state.search(wanted, node, _MAX_SEARCH_STEPS, look)
+    search = state.search(wanted, node, _MAX_SEARCH_STEPS, on_dead_end)
     with suppress(AbortedError, TooLongError):
         search.run()
-    return found
+    return deepest
 
 
-def _not_selected(request: WantedRequest, device: PublishedDevice) -> NotSelected:
+def _selector_obstacle(request: WantedRequest, device: PublishedDevice) -> NotSelected:
     """Describe the first selector of the request that does not match the device."""
-    for owner, index, selector in request.selectors():
+    for class_name, index, selector in request.selectors():
         expression = selector.cel.expression if selector.cel is not None else ""
         compiled = compile_selector(expression, request.minor)
         if not compiled.matches(device.selectable):
             decision = compiled.decided_by(device.selectable)
-            readings = tuple((each.source, each.value) for each in decision.readings)
-            return NotSelected(owner, index, expression, decision.part, readings)
+            readings = tuple((reading.source, reading.value) for reading in decision.readings)
+            return NotSelected(class_name, index, expression, decision.part, readings)
     raise AssertionError(f"{device} matches {request.full_name}")
 
 

@@ -1,4 +1,9 @@
-"""The devices that claims hold, in the cluster and in one search, and the checks to take one more.
+"""The bookkeeping of a DRA device search: which devices are in use, and whether one more is free.
+
+A device may be held by a ResourceClaim in the cluster, or by an earlier choice of the same search.
+`Holdings` tracks both, and undoes a choice when the search backtracks. A "share" is the part of a
+device's capacity that one claim gets if several claims can use the device. "Shared counters" are
+amounts that several devices of a pool draw from, such as the memory of a partitioned GPU.
 
 Upstream: plugins/dynamicresources/allocateddevices.go, dra_manager.go (v1.37.2),
 GatherAllocatedState; dynamic-resource-allocation structured/internal/incubating/
@@ -50,19 +55,26 @@ class Allocated(Record, eq=False):
     """
 
     def holders(self, device: DeviceId) -> tuple[ResourceClaim, ...]:
+        """Return the claims that hold the device or a share of it; empty if the device is free."""
         whole = self.whole.get(device)
         return self.shares.get(device, ()) if whole is None else (whole,)
 
 
 def collect_allocated(claims: Iterable[ResourceClaim], *, shares: bool) -> Allocated:
-    """Collect the devices allocated to these claims."""
+    """Collect the devices allocated to these claims.
+
+    `shares` says whether the scheduler supports shared devices (DRAConsumableCapacity). If it does
+    not, every allocation takes its whole device.
+    """
     whole: dict[DeviceId, ResourceClaim] = {}
     holders: dict[DeviceId, tuple[ResourceClaim, ...]] = {}
     consumed: dict[DeviceId, dict[str, int]] = {}
     for claim in claims:
         allocation = claim.status.allocation
-        for result in allocation.devices.results if allocation is not None else ():
-            if result.admin_access:
+        if allocation is None:
+            continue
+        for result in allocation.devices.results:
+            if result.admin_access:  # admin access does not keep other claims from the device
                 continue
             device = result.driver, result.pool, result.device
             if not shares or result.share_id is None:
@@ -99,16 +111,21 @@ class Supply(Record, eq=False):
 
 
 class Holdings:
-    """The devices allocated in the cluster and those chosen so far for the pod's claims."""
+    """The devices allocated in the cluster and those chosen so far for the pod's claims.
 
-    def __init__(self, claims: int, supply: Supply) -> None:
+    In the methods, `claim_index` is the position of a request's claim among the claims of the
+    search.
+    """
+
+    def __init__(self, claim_count: int, supply: Supply) -> None:
         features = supply.features
         self.allocated = supply.allocated
         self.features = features
         self._node = supply.node
-        self.chosen: list[list[ChosenDevice]] = [[] for _ in range(claims)]
+        self.chosen: list[list[ChosenDevice]] = [[] for _ in range(claim_count)]
         """The devices chosen for each claim, by the index of the claim."""
-        self.constraints: list[list[Constraint]] = [[] for _ in range(claims)]
+        self.constraints: list[list[Constraint]] = [[] for _ in range(claim_count)]
+        """The attribute constraints of each claim, by the claim's index. The search sets them."""
         self._pools = {pool.id: pool for pool in supply.pools}
         self._taken: dict[DeviceId, list[int]] = defaultdict(list)
         """For each device chosen so far, the pod's claims that hold it, as indexes into the claims.
@@ -118,33 +135,44 @@ class Holdings:
         self._taken_as_admin = (
             defaultdict(list) if features.admin_access_not_exclusive else self._taken
         )
-        """Indexes of the pod's claims that hold each device with admin access."""
-        self._shares: dict[DeviceId, list[Mapping[str, Share]]] = defaultdict(list)
-        self._counters: dict[PoolId, dict[Counter, int]] = {}
+        """Indexes of the pod's claims that hold each device with admin access.
 
-    def busy(self, place: int, request: WantedRequest, device: PublishedDevice) -> bool:
-        """Return whether another claim or an earlier request already holds the device.
-
-        `place` is the index of the request's claim.
+        In releases where admin access blocks the pod's other claims, this is `_taken` itself.
         """
-        taken = self._taken.get(device.id, ())
-        if not request.admin_access and (taken or self.is_allocated(device)):
+        self._shares: dict[DeviceId, list[Mapping[str, Share]]] = defaultdict(list)
+        """The shares of each shared device that were chosen so far, each by capacity name."""
+        self._counters: dict[PoolId, dict[Counter, int]] = {}
+        """What is left of each pool's shared counters. `counters_left` fills it on first use."""
+
+    def busy(self, claim_index: int, request: WantedRequest, device: PublishedDevice) -> bool:
+        """Return whether another claim or an earlier request already holds the device."""
+        holders = self._taken.get(device.id, ())
+        if not request.admin_access and (holders or self.is_allocated(device)):
             return True
-        return (request.admin_access or self.features.admin_access_not_exclusive) and (
-            place in taken or place in self._taken_as_admin.get(device.id, ())
-        )
+        if not (request.admin_access or self.features.admin_access_not_exclusive):
+            return False
+        # Admin access may overlap with other claims, but one claim never gets a device twice.
+        return claim_index in holders or claim_index in self._taken_as_admin.get(device.id, ())
 
     def is_allocated(self, device: PublishedDevice) -> bool:
         """Return whether a claim in the cluster holds the device, so that no other can get it."""
-        blocked = self.features.shares_block_whole and not device.shared
-        return device.id in self.allocated.whole or (blocked and device.id in self.allocated.shares)
+        if device.id in self.allocated.whole:
+            return True
+        # A driver may stop allowing shares of a device while claims still hold some.
+        is_blocked_by_shares = self.features.shares_block_whole and not device.shared
+        return is_blocked_by_shares and device.id in self.allocated.shares
 
     def is_supported(self, device: PublishedDevice) -> bool:
-        """Return whether the scheduler and the node support what the device's slice asks for."""
-        allocates = self.features.allocates_optional_operations
-        if allocates is None or not device.slice.spec.skip_node_operations:
+        """Return False if the device sets `skipNodeOperations` and that is not supported.
+
+        Both the scheduler and the node must support the field.
+        """
+        scheduler_supports = self.features.allocates_optional_operations
+        if scheduler_supports is None or not device.slice.spec.skip_node_operations:
             return True
-        return allocates and OPTIONAL_OPERATIONS in self._node.node.status.declared_features
+        return (
+            scheduler_supports and OPTIONAL_OPERATIONS in self._node.node.status.declared_features
+        )
 
     def fits(self, request: WantedRequest, device: PublishedDevice) -> bool:
         """Return whether the device has enough capacity left for the request.
@@ -161,27 +189,29 @@ class Holdings:
         """Return how much of one capacity of a device the request can get, in units of 10^-9."""
         if request.is_free(self.features):
             return device.capacities[name]
-        names = device.spellings(name) if self.features.capacity_by_domain else (name,)
-        consumed = sum(
-            self.allocated.consumed.get(device.id, {}).get(spelling, 0) for spelling in names
+        spellings = device.spellings(name) if self.features.capacity_by_domain else (name,)
+        used_in_cluster = sum(
+            self.allocated.consumed.get(device.id, {}).get(spelling, 0) for spelling in spellings
         )
-        shared = sum(taken[name].nano for taken in self._shares.get(device.id, ()))
-        return device.capacities[name] - consumed - shared
+        used_in_search = sum(shares[name].nano for shares in self._shares.get(device.id, ()))
+        return device.capacities[name] - used_in_cluster - used_in_search
 
     def counters_left(self, pool: PoolId) -> dict[Counter, int]:
         """Return how much is left of each shared counter of a device pool.
 
-        Amounts are integers in units of 10^-9, and can be negative.
+        Amounts are integers in units of 10^-9, and can be negative. The result is not a copy: it
+        changes as devices are taken and released.
         """
-        left = self._counters.get(pool)
-        if left is None:
-            known = self._pools[pool]
-            left = self._counters[pool] = dict(known.counters)
-            for device in (*known.devices, *known.elsewhere):
+        remaining = self._counters.get(pool)
+        if remaining is None:
+            device_pool = self._pools[pool]
+            remaining = dict(device_pool.counters)
+            self._counters[pool] = remaining
+            for device in (*device_pool.devices, *device_pool.elsewhere):
                 if self.allocated.holders(device.id):
                     for counter, amount in device.counters:
-                        left[counter] -= amount
-        return left
+                        remaining[counter] -= amount
+        return remaining
 
     def needs_counters(self, request: WantedRequest, device: PublishedDevice) -> bool:
         """Return whether allocating the device consumes shared counters of its pool.
@@ -190,70 +220,83 @@ class Holdings:
         """
         if not device.counters or request.is_free(self.features):
             return False
-        used = device.id in self.allocated.consumed or bool(self._shares.get(device.id))
+        is_in_use = device.id in self.allocated.consumed or bool(self._shares.get(device.id))
         if self.features.shares_keep_counters:
-            used = used or device.id in self.allocated.shares
-        return not (device.shared and used)
+            is_in_use = is_in_use or device.id in self.allocated.shares
+        return not (device.shared and is_in_use)
 
-    def take(self, place: int, request: WantedRequest, device: PublishedDevice) -> bool:
+    def take(self, claim_index: int, request: WantedRequest, device: PublishedDevice) -> bool:
         """Try to allocate the device to the request, and return whether that worked.
 
-        The caller must have checked that the device is not `busy`. `place` is the index of the
-        request's claim. Raises AbortedError if the request has `allocationMode: All` and a
-        constraint excludes this device.
+        The caller must have checked that the device is not `busy`. Raises AbortedError if the
+        request has `allocationMode: All` and a constraint excludes this device.
         """
         features = self.features
         if (device.counters and not features.partitions) or not self.is_supported(device):
             return False
-        reserved = self.needs_counters(request, device)
-        if reserved and not self._reserve(device):
+        # Upstream's order is counters, then taints, then constraints. It matters in the releases
+        # that do not give the counters back when a later check fails.
+        uses_counters = self.needs_counters(request, device)
+        if uses_counters and not self._reserve_counters(device):
             return False
-        fits = not (features.taints and untolerated_taint(device, request))
-        if fits and not self._constrain(place, request, device):
+        is_acceptable = not (features.taints and untolerated_taint(device, request))
+        if is_acceptable and not self._add_to_constraints(claim_index, request, device):
             if request.takes_all:
                 raise AbortedError(ConstraintBlocksAll(request.claim, request.name, str(device)))
-            fits = False
-        if not fits:
-            if reserved and features.returns_counters:
+            is_acceptable = False
+        if not is_acceptable:
+            if uses_counters and features.returns_counters:
                 self._release_counters(device)
             return False
-        chosen = ChosenDevice(request, device, reserved=reserved)
+
         if device.shared and not request.is_free(features):
             consumed = shares_of(request, device, features) or {}
-            chosen = ChosenDevice(request, device, consumed, reserved, is_share=True)
+            chosen = ChosenDevice(request, device, consumed, uses_counters, is_share=True)
+        else:
+            chosen = ChosenDevice(request, device, reserved=uses_counters)
+        # For other requests, the search has already checked that enough capacity is left.
         if request.takes_all and features.shares and not self.fits(request, device):
-            self._release(place, chosen)
+            self._undo_constraints_and_counters(claim_index, chosen)
             return False
-        self._hold(place, chosen)
+        self._hold(claim_index, chosen)
         return True
 
-    def _hold(self, place: int, chosen: ChosenDevice) -> None:
-        request = chosen.request
+    def _hold(self, claim_index: int, chosen: ChosenDevice) -> None:
+        """Record that a claim holds a device which has passed all checks."""
         device = chosen.device
         if chosen.is_share:
             self._shares[device.id].append(chosen.consumed)
         elif not device.shared:
-            (self._taken_as_admin if request.admin_access else self._taken)[device.id].append(place)
-        self.chosen[place].append(chosen)
+            holders = self._taken_as_admin if chosen.request.admin_access else self._taken
+            holders[device.id].append(claim_index)
+        self.chosen[claim_index].append(chosen)
 
-    def drop(self, place: int) -> None:
-        """Release the device that was last chosen for the claim with index `place`."""
-        last = self.chosen[place].pop()
+    def drop(self, claim_index: int) -> None:
+        """Undo the last successful `take` for a claim, when the search backtracks."""
+        last = self.chosen[claim_index].pop()
         device = last.device
         if last.is_share:
             self._shares[device.id].pop()
         elif not device.shared:
-            (self._taken_as_admin if last.request.admin_access else self._taken)[device.id].pop()
-        self._release(place, last)
+            holders = self._taken_as_admin if last.request.admin_access else self._taken
+            holders[device.id].pop()
+        self._undo_constraints_and_counters(claim_index, last)
 
-    def _release(self, place: int, chosen: ChosenDevice) -> None:
-        for constraint in self.constraints[place]:
+    def _undo_constraints_and_counters(self, claim_index: int, chosen: ChosenDevice) -> None:
+        """Remove a device from the claim's constraints, and give back its shared counters."""
+        for constraint in self.constraints[claim_index]:
             constraint.remove(chosen.request.names)
         if chosen.reserved:
             self._release_counters(chosen.device)
 
-    def _constrain(self, place: int, request: WantedRequest, device: PublishedDevice) -> bool:
-        constraints = self.constraints[place]
+    def _add_to_constraints(
+        self, claim_index: int, request: WantedRequest, device: PublishedDevice
+    ) -> bool:
+        """Add the device to all constraints of the claim, and return whether all accept it.
+
+        If one refuses the device, the constraints are left as they were.
+        """
+        constraints = self.constraints[claim_index]
         for index, constraint in enumerate(constraints):
             if not constraint.add(request.names, device):
                 for added in constraints[:index]:
@@ -261,21 +304,24 @@ class Holdings:
                 return False
         return True
 
-    def _reserve(self, device: PublishedDevice) -> bool:
-        left = self.counters_left(device.pool)
-        if any(amount < 0 for amount in left.values()):
-            return False
+    def _reserve_counters(self, device: PublishedDevice) -> bool:
+        """Consume the device's shared counters and return True, if its pool has enough left."""
+        remaining = self.counters_left(device.pool)
+        if any(amount < 0 for amount in remaining.values()):
+            return (
+                False  # the pool is overdrawn, if only on a counter that this device does not use
+            )
         for counter, amount in device.counters:
-            left[counter] -= amount
-        if all(left[counter] >= 0 for counter, _ in device.counters):
+            remaining[counter] -= amount
+        if all(remaining[counter] >= 0 for counter, _ in device.counters):
             return True
         self._release_counters(device)
         return False
 
     def _release_counters(self, device: PublishedDevice) -> None:
-        left = self._counters[device.pool]
+        remaining = self._counters[device.pool]
         for counter, amount in device.counters:
-            left[counter] += amount
+            remaining[counter] += amount
 
 
 def shares_of(
@@ -284,12 +330,17 @@ def shares_of(
     """Return how much the request consumes of each capacity of the device, such as its memory.
 
     Returns None if the request asks for a capacity that the device does not have. Raises
-    AbortedError if an amount cannot be computed. `name` is the device's name in that error.
+    AbortedError if an amount cannot be computed. That error calls the device `name`, or by
+    its full ID if `name` is empty.
     """
     try:
         return request.shares(device, features)
     except NotCountableError as error:
-        where = request.claim, request.name, name or str(device)
-        names = device.spellings(error.capacity) if features.capacity_by_domain else ()
-        capacity = max(names, key=len, default=error.capacity)
-        raise AbortedError(CapacityNotCountable(*where, capacity, error.problem)) from error
+        capacity = error.capacity
+        if features.capacity_by_domain:
+            # The longest spelling is the one with a domain.
+            capacity = max(device.spellings(capacity), key=len)
+        cause = CapacityNotCountable(
+            request.claim, request.name, name or str(device), capacity, error.problem
+        )
+        raise AbortedError(cause) from error

@@ -1,5 +1,9 @@
 """Lookup and validation of a pod's ResourceClaims, as done in PreEnqueue and PreFilter.
 
+These checks find the problems that keep a pod off every node, before any device is looked at: for
+example, a claim that has not been created from its template yet, or a DeviceClass that does not
+exist. Each problem is returned as a `Cause`, a typed reason why the pod cannot be scheduled.
+
 Upstream: plugins/dynamicresources/dynamicresources.go (v1.35.4, v1.37.2), foreachPodResourceClaim,
 PreFilter; dynamic-resource-allocation resourceclaim/resourceclaim.go.
 Differences: none.
@@ -33,8 +37,12 @@ class UnusableError(Exception):
 
 
 def claims_of(pod: Pod, snapshot: Snapshot) -> list[ResourceClaim]:
-    """Return the claims that the pod needs, in the order of its spec. Raises UnusableError."""
-    found = []
+    """Return the ResourceClaims that the pod needs, in the order of its spec.
+
+    Raises UnusableError for the first claim that is missing, is being deleted, or was made for
+    another pod.
+    """
+    claims = []
     for entry in pod.spec.resource_claims:
         name = claim_name(pod, entry)
         if name is None:
@@ -42,15 +50,17 @@ def claims_of(pod: Pod, snapshot: Snapshot) -> list[ResourceClaim]:
         key = f"{pod.namespace}/{name}"
         claim = snapshot.get(ResourceClaim, key)
         if claim is None:
-            known = snapshot.read(ResourceClaim, pod.namespace)
-            lacks = SnapshotLacks.named(ResourceClaim.__name__, key)
-            raise UnusableError(DeviceClaimNotFound(key) if known else lacks)
+            if snapshot.read(ResourceClaim, pod.namespace):
+                raise UnusableError(DeviceClaimNotFound(key))
+            # The claims of this namespace were not read, so the claim may well exist.
+            raise UnusableError(SnapshotLacks.named(ResourceClaim.__name__, key))
         if claim.metadata.deletion_timestamp is not None:
             raise UnusableError(DeviceClaimBeingDeleted(key))
-        if entry.resource_claim_name is None and not is_claim_made_for(claim, pod):
+        is_from_template = entry.resource_claim_name is None
+        if is_from_template and not is_claim_made_for(claim, pod):
             raise UnusableError(DeviceClaimOfAnotherPod(key, pod.key))
-        found.append(claim)
-    return found
+        claims.append(claim)
+    return claims
 
 
 def claim_name(pod: Pod, entry: PodResourceClaim) -> str | None:
@@ -63,9 +73,10 @@ def claim_name(pod: Pod, entry: PodResourceClaim) -> str | None:
         return entry.resource_claim_name
     if entry.resource_claim_template_name is None:
         raise UnusableError(DeviceClaimWithoutName(pod.key, entry.name))
-    for made in pod.status.resource_claim_statuses:
-        if made.name == entry.name:
-            return made.resource_claim_name
+    # The controller that creates a claim from a template records its name in the pod's status.
+    for status in pod.status.resource_claim_statuses:
+        if status.name == entry.name:
+            return status.resource_claim_name
     raise UnusableError(DeviceClaimPending(pod.key, entry.name, entry.resource_claim_template_name))
 
 
@@ -79,17 +90,17 @@ def problems(
     key = f"{claim.namespace}/{claim.name}"
     for request in claim.spec.devices.requests:
         if request.exactly is not None:
-            named = {request.name: request.exactly.device_class_name}
+            class_by_request = {request.name: request.exactly.device_class_name}
         elif request.first_available and not features.alternatives:
             yield RequestNotSupported(key, request.name, "DRAPrioritizedList")
             return
         else:
-            named = {
-                f"{request.name}/{each.name}": each.device_class_name
-                for each in request.first_available
+            class_by_request = {
+                f"{request.name}/{subrequest.name}": subrequest.device_class_name
+                for subrequest in request.first_available
             }
-            if not named:
+            if not class_by_request:
                 yield RequestNotSupported(key, request.name)
-        for name, device_class in named.items():
+        for name, device_class in class_by_request.items():
             if device_class not in classes:
                 yield DeviceClassNotFound(key, name, device_class)

@@ -1,5 +1,10 @@
 """The state of the DynamicResources plugin: all of a pod's claims, and the cluster's devices.
 
+PreFilter builds one `PodDevices` for a pod, and the later steps use it on every node. It keeps two
+kinds of ResourceClaims apart. For an unallocated claim, a node must be searched for free devices.
+An allocated claim already has its devices, and only restricts the pod to the nodes that can use
+them.
+
 Upstream: plugins/dynamicresources/dynamicresources.go (v1.36.3, v1.37.2), stateData, Filter,
 PostFilter, isClaimReadyForBinding, isClaimTimeout.
 Differences: if the time of the snapshot is unknown, devices that are not ready are assumed to have
@@ -48,7 +53,9 @@ class AllocatedClaim(Record, eq=False):
     terms: tuple[NodeTerm, ...] | None
     """Selector terms for the nodes that can use the claim's devices; None for all nodes."""
     not_ready: DeviceNotReady | None
+    """A binding condition of a device that has failed or timed out; None if there is none."""
     needs_optional_operations: bool
+    """Whether a device sets `skipNodeOperations`, so that the node must declare support for it."""
 
     @property
     def key(self) -> str:
@@ -58,8 +65,10 @@ class AllocatedClaim(Record, eq=False):
         """Return why a pod on this node cannot use the claim, or None if it can."""
         key = self.key
         if self.terms is not None and not matches_any_term(self.terms, node.name, node.labels):
-            places = tuple(place for term in self.terms for place in _place(term.term))
-            return DevicesElsewhere(key, places, users(self.claim))
+            allowed_nodes = tuple(
+                text for term in self.terms for text in _describe_nodes(term.term)
+            )
+            return DevicesElsewhere(key, allowed_nodes, users(self.claim))
         declared = node.node.status.declared_features
         if self.needs_optional_operations and OPTIONAL_OPERATIONS not in declared:
             return OptionalOperationsMissing(key)
@@ -75,19 +84,24 @@ def placed_claim(
 ) -> AllocatedClaim:
     """Prepare an allocated claim for checks against nodes.
 
-    `binding_seconds` is how long its devices may take to become ready.
+    `binding_seconds` is how long its devices may take to become ready. `taken_at` is the time of
+    the snapshot, or None if that is unknown.
     """
     selector = allocation.node_selector
-    late = _is_late(allocation, binding_seconds, taken_at)
-    waiting = (_not_ready(claim, each) for each in allocation.devices.results)
-    not_ready = next((each for each in waiting if each is not None), None)
-    counts = features.binding_conditions and not_ready is not None and (not_ready.failed or late)
+    devices = allocation.devices.results
+    timed_out = _has_timed_out(allocation, binding_seconds, taken_at)
+    unmet_conditions = (_find_unmet_condition(claim, device) for device in devices)
+    not_ready = next((unmet for unmet in unmet_conditions if unmet is not None), None)
+    # The scheduler waits for a device that is not ready yet, until it fails or the time is up.
+    blocks_pod = (
+        features.binding_conditions and not_ready is not None and (not_ready.failed or timed_out)
+    )
+    skips_node_operations = any(device.skip_node_operations for device in devices)
     return AllocatedClaim(
         claim,
         None if selector is None else node_terms(selector),
-        not_ready if counts else None,
-        features.optional_operations
-        and any(each.skip_node_operations for each in allocation.devices.results),
+        not_ready if blocks_pod else None,
+        features.optional_operations and skips_node_operations,
     )
 
 
@@ -96,7 +110,7 @@ def users(claim: ResourceClaim) -> tuple[str, ...]:
     return tuple(user.name for user in claim.status.reserved_for)
 
 
-def _place(term: NodeSelectorTerm) -> tuple[str, ...]:
+def _describe_nodes(term: NodeSelectorTerm) -> tuple[str, ...]:
     """Describe the nodes that a node selector term selects.
 
     Returns their names if the term selects only by name. Otherwise returns the term as text.
@@ -106,7 +120,8 @@ def _place(term: NodeSelectorTerm) -> tuple[str, ...]:
     return (show_node_term(term),)
 
 
-def _is_late(allocation: AllocationResult, seconds: float, taken_at: str | None) -> bool:
+def _has_timed_out(allocation: AllocationResult, seconds: float, taken_at: str | None) -> bool:
+    """Return whether the allocation is more than `seconds` older than the snapshot's time."""
     if allocation.allocation_timestamp is None:
         return False
     if taken_at is None:
@@ -115,29 +130,41 @@ def _is_late(allocation: AllocationResult, seconds: float, taken_at: str | None)
     return (datetime.fromisoformat(taken_at) - began).total_seconds() > seconds
 
 
-def _not_ready(
+def _find_unmet_condition(
     claim: ResourceClaim, device: DeviceRequestAllocationResult
 ) -> DeviceNotReady | None:
+    """Return the device's first failure condition that is true, or else its first unmet condition.
+
+    Returns None if the device is ready for the pod to be bound.
+    """
     if not device.binding_conditions:
         return None
     key = f"{claim.namespace}/{claim.name}"
     name = f"{device.driver}/{device.pool}/{device.device}"
-    device_id = device.driver, device.pool, device.device
-    status = next(
-        (s for s in claim.status.devices if (s.driver, s.pool, s.device) == device_id), None
+    true_conditions = _true_conditions(claim, device)
+    for condition in device.binding_failure_conditions:
+        if condition in true_conditions:
+            return DeviceNotReady(key, name, condition, failed=True)
+    unmet = (
+        condition for condition in device.binding_conditions if condition not in true_conditions
     )
-    is_true = {each.type for each in status.conditions if each.status == "True"} if status else ()
-    failed = next((each for each in device.binding_failure_conditions if each in is_true), None)
-    if failed is not None:
-        return DeviceNotReady(key, name, failed, failed=True)
-    missing = next((each for each in device.binding_conditions if each not in is_true), None)
-    return DeviceNotReady(key, name, missing, failed=False) if missing else None
+    first_unmet = next(unmet, None)
+    return DeviceNotReady(key, name, first_unmet, failed=False) if first_unmet else None
+
+
+def _true_conditions(claim: ResourceClaim, device: DeviceRequestAllocationResult) -> set[str]:
+    """Return the types of the conditions that the claim's status reports as true for the device."""
+    device_id = device.driver, device.pool, device.device
+    for status in claim.status.devices:
+        if (status.driver, status.pool, status.device) == device_id:
+            return {condition.type for condition in status.conditions if condition.status == "True"}
+    return set()
 
 
 Allocation = tuple[tuple[ChosenDevice, ...], ...]
 """The devices chosen for each unallocated claim, in the order of the pod's claims."""
 Result = tuple[tuple[Cause, ...], Allocation]
-"""The result of a device search on one node."""
+"""The result of a device search on one node: (reasons for a rejection, chosen devices)."""
 EarlierResults = dict[str, tuple[Node, tuple[object, ...], Result]]
 """Cached results of device searches, by node name.
 
@@ -150,37 +177,43 @@ class PodDevices(Record, eq=False, dict=True):
 
     pod: Pod
     claims: tuple[ResourceClaim, ...]
+    """All ResourceClaims of the pod, in the order of its spec."""
     wanted: tuple[WantedClaim, ...]
     """The pod's claims that are not allocated yet."""
     placed: tuple[AllocatedClaim, ...]
     """The pod's claims that are already allocated."""
     extended: ExtendedResources | None
+    """The pod's extended resources; None if no DeviceClass provides any of them."""
     features: Features
     inventory: Inventory
+    """The devices that the cluster's ResourceSlices publish."""
     allocated: Allocated
+    """The devices that claims in the cluster already hold."""
     earlier: EarlierResults
     """Cached results from earlier scheduling attempts for the same pod."""
     results: dict[str, tuple[Node, Result]] = field(default_factory=dict)
-    """Cached searches by node name. Dry runs reuse them, as evictions free no devices."""
+    """The search results of this scheduling attempt, by node name.
+
+    Preemption dry runs reuse them, because evicting a pod frees no devices there.
+    """
 
     @cached_property
     def classes(self) -> tuple[str, ...]:
         """Names of the DeviceClasses that the unallocated claims request, without duplicates."""
-        requests = (
-            request
-            for claim in self.wanted
-            for alternatives in claim.requests
-            for request in alternatives
-        )
-        return tuple(dict.fromkeys(request.spec.device_class_name for request in requests))
+        names: list[str] = []
+        for claim in self.wanted:
+            for alternatives in claim.requests:
+                names += [request.spec.device_class_name for request in alternatives]
+        return tuple(dict.fromkeys(names))
 
     def search(
         self,
         wanted: Sequence[WantedClaim],
         node: NodeView,
         max_steps: int,
-        on_dead_end: OnDeadEnd = lambda place, request: None,
+        on_dead_end: OnDeadEnd = lambda claim_index, request: None,
     ) -> DeviceSearch:
+        """Set up a search for devices for the claims `wanted` on the node, without running it."""
         pools = self.inventory.pools(node)
         supply = Supply(node, pools, self.allocated, self.features)
         return DeviceSearch(wanted, supply, max_steps, on_dead_end)
@@ -204,8 +237,11 @@ class PodDevices(Record, eq=False, dict=True):
 
         The filter must already have run on the node.
         """
-        known = self.results.get(node.name)
-        return known[1][1] if known is not None and known[0] is node.node else ()
+        cached = self.results.get(node.name)
+        if cached is None:
+            return ()
+        searched_node, (_, chosen) = cached
+        return chosen if searched_node is node.node else ()
 
     def claims_to_free(self, pod: PodView, traces: Iterable[NodeTrace]) -> tuple[str, ...]:
         """Return the sorted keys of the claims that the scheduler may deallocate in PostFilter.
@@ -214,21 +250,25 @@ class PodDevices(Record, eq=False, dict=True):
         other pod uses it and some node was rejected because it cannot use the claim's devices.
 
         If no claim qualifies, the result is the claim that an earlier scheduling attempt created
-        for the pod's extended resources, if there is one.
+        for the pod's extended resources, if there is one. `traces` are the nodes' filter results.
         """
-        unavailable = {
-            cause.claim
-            for trace in traces
-            if trace.first is not None
-            for cause in trace.first.causes
-            if isinstance(cause, (DevicesElsewhere, DeviceNotReady, OptionalOperationsMissing))
-        }
-        unused = {
-            placed.key
-            for placed in self.placed
-            if all(user.uid == pod.pod.metadata.uid for user in placed.claim.status.reserved_for)
-            and len(placed.claim.status.reserved_for) <= 1
-        }
-        earlier = self.extended.earlier if self.extended is not None else None
-        left_over = () if earlier is None else (f"{earlier.namespace}/{earlier.name}",)
-        return tuple(sorted(unavailable & unused)) or left_over
+        unavailable: set[str] = set()
+        for trace in traces:
+            rejection = trace.first
+            if rejection is None:
+                continue
+            for cause in rejection.causes:
+                if isinstance(cause, (DevicesElsewhere, DeviceNotReady, OptionalOperationsMissing)):
+                    unavailable.add(cause.claim)
+
+        unused_by_others: set[str] = set()
+        for allocated in self.placed:
+            reserved_for = allocated.claim.status.reserved_for
+            is_for_pod = all(user.uid == pod.pod.metadata.uid for user in reserved_for)
+            if is_for_pod and len(reserved_for) <= 1:
+                unused_by_others.add(allocated.key)
+
+        if qualifying := unavailable & unused_by_others:
+            return tuple(sorted(qualifying))
+        leftover = self.extended.earlier if self.extended is not None else None
+        return () if leftover is None else (f"{leftover.namespace}/{leftover.name}",)

@@ -1,5 +1,10 @@
 """The devices and pools that drivers publish in ResourceSlices, and the nodes that can use them.
 
+`Inventory.pools` answers which DRA devices the search may try on a node, and in which order. A
+pool here is a DRA resource pool: the ResourceSlices of one driver with the same pool name. It may
+be incomplete while the driver updates it. A pool can also have "shared counters", amounts that
+several devices draw from, such as the memory of a partitioned GPU.
+
 Upstream: dynamic-resource-allocation structured/internal/incubating/pools_incubating.go,
 resourceslice/tracker/tracker.go (v0.34.4, v0.35.4, v0.36.8, v0.37.3, v0.38.0-rc.0).
 Differences: in 1.34 and 1.35, upstream tries pools and slices in an unspecified order. kschedx uses
@@ -26,6 +31,7 @@ from kschedx.model.cluster.node_view import NodeView
 from kschedx.replay.schedulers.kube.devices.features import Features
 
 OPTIONAL_OPERATIONS: Final = "DRAOptionalNodeOperations"
+"""The feature that a node must declare before it can use devices with `skipNodeOperations`."""
 
 DeviceId = tuple[str, str, str]
 """The ID of a device: (driver, pool, device name)."""
@@ -40,18 +46,23 @@ class PublishedDevice:
 
     def __init__(
         self,
-        item: ResourceSlice,
+        resource_slice: ResourceSlice,
         spec: Device,
         taints: tuple[tuple[DeviceTaint, str], ...] = (),
         *,
         shares: bool = True,
         lists: bool = True,
     ) -> None:
-        """Wrap a device. `shares` and `lists` are those of the release's `Features`."""
+        """Wrap the device `spec`, which is listed in `resource_slice`.
+
+        `shares` says whether the scheduler supports devices that several claims share, and `lists`
+        whether it supports attributes whose value is a list.
+        """
         self._lists = lists
-        self.slice = item
+        self.slice = resource_slice
         self.spec = spec
-        self.pool: PoolId = (item.spec.driver, item.spec.pool.name)
+        self.driver = resource_slice.spec.driver
+        self.pool: PoolId = (self.driver, resource_slice.spec.pool.name)
         self.id: DeviceId = (*self.pool, spec.name)
         self.shared = shares and bool(spec.allow_multiple_allocations)
         """Whether several claims can each hold a share of the device."""
@@ -60,7 +71,7 @@ class PublishedDevice:
 
         The name is "" for a taint that the driver has set.
         """
-        self._answers: dict[CelSelector, bool | EvaluationError] = {}
+        self._selector_results: dict[CelSelector, bool | EvaluationError] = {}
 
     def __str__(self) -> str:
         return "/".join(self.id)
@@ -71,20 +82,21 @@ class PublishedDevice:
         Raises EvaluationError if the selector fails, and NotEvaluatedError if kschedx cannot
         evaluate it.
         """
-        answer = self._answers.get(selector)
-        if answer is None:
+        result = self._selector_results.get(selector)
+        if result is None:
             try:
-                answer = selector.matches(self.selectable)
+                result = selector.matches(self.selectable)
             except EvaluationError as error:
-                answer = error
-            self._answers[selector] = answer
-        if isinstance(answer, EvaluationError):
-            raise answer
-        return answer
+                result = error
+            self._selector_results[selector] = result
+        if isinstance(result, EvaluationError):
+            raise result
+        return result
 
     @cached_property
     def selectable(self) -> CelDevice:
-        device = to_selector_device(self.id[0], self.spec, lists=self._lists)
+        """The device as a CEL selector sees it."""
+        device = to_selector_device(self.driver, self.spec, lists=self._lists)
         return replace(device, allow_multiple_allocations=self.shared)
 
     @cached_property
@@ -102,8 +114,12 @@ class PublishedDevice:
         )
 
     def spellings(self, name: str) -> tuple[str, ...]:
-        """Return the name of a capacity, and the same with or without the driver as its domain."""
-        prefix = f"{self.id[0]}/"
+        """Return the ways to write a capacity's name, with `name` itself first.
+
+        For the driver gpu.example.com, "memory" and "gpu.example.com/memory" are the same. A name
+        in another domain has only one spelling.
+        """
+        prefix = f"{self.driver}/"
         if name.startswith(prefix):
             return name, name.removeprefix(prefix)
         return (name,) if "/" in name else (name, prefix + name)
@@ -119,7 +135,7 @@ class PublishedDevice:
         if name in attributes:
             return attributes[name]
         domain, slash, local_name = name.partition("/")
-        if not slash or domain != self.id[0]:
+        if not slash or domain != self.driver:
             raise KeyError(name)
         return attributes[local_name]
 
@@ -131,15 +147,16 @@ class PublishedDevice:
         """
         if not self.slice.spec.per_device_node_selection:
             return True
-        return _reaches(self.spec, node)
+        return _includes_node(self.spec, node)
 
 
-def _reaches(where: Device | ResourceSliceSpec, node: NodeView) -> bool:
-    if where.node_name:
-        return node.name == where.node_name
-    if where.all_nodes:
+def _includes_node(spec: Device | ResourceSliceSpec, node: NodeView) -> bool:
+    """Return whether the `nodeName`, `allNodes` or `nodeSelector` of `spec` includes the node."""
+    if spec.node_name:
+        return node.name == spec.node_name
+    if spec.all_nodes:
         return True
-    selector = where.node_selector
+    selector = spec.node_selector
     return selector is not None and matches_any_term(node_terms(selector), node.name, node.labels)
 
 
@@ -157,6 +174,7 @@ class DevicePool(Record, eq=False):
     counters: Mapping[Counter, int] = field(default_factory=dict)
     """The total amount of each shared counter, in units of 10^-9."""
     slices: int = 0
+    """The number of the pool's ResourceSlices that were found."""
     expected: int = 0
     """The number of ResourceSlices that the driver declares for the pool."""
     problem: str = ""
@@ -172,16 +190,23 @@ class DevicePool(Record, eq=False):
 
 
 class _Slice(Record, eq=False):
-    item: ResourceSlice
+    """A ResourceSlice with its devices prepared for the search."""
+
+    name: str
+    spec: ResourceSliceSpec
     devices: tuple[PublishedDevice, ...]
 
     @property
+    def pool_id(self) -> PoolId:
+        return self.spec.driver, self.spec.pool.name
+
+    @property
     def has_counters(self) -> bool:
-        return bool(self.item.spec.shared_counters)
+        return bool(self.spec.shared_counters)
 
     @property
     def generation(self) -> int:
-        return self.item.spec.pool.generation
+        return self.spec.pool.generation
 
 
 class Inventory:
@@ -195,175 +220,198 @@ class Inventory:
     ) -> None:
         self.features = features
         self.source = slices, rules
+        """The objects that the inventory was built from, to tell whether it is still current."""
         taint_rules = tuple(rules.values()) if features.taint_rules else ()
         self._by_pool: dict[PoolId, list[_Slice]] = defaultdict(list)
         self._by_node: dict[str, list[_Slice]] = defaultdict(list)
-        self._shared: list[_Slice] = []
-        self._pools: dict[str, tuple[object, tuple[DevicePool, ...]]] = {}
-        for item in sorted(slices.values(), key=lambda item: item.name):
+        """The slices that are for a single node, by node name."""
+        self._multi_node_slices: list[_Slice] = []
+        """All other slices. Each of them must be checked for every node."""
+        self._pool_cache: dict[str, tuple[object, tuple[DevicePool, ...]]] = {}
+        """The results of `pools` by node name, each with the Node object for which it holds."""
+        for resource_slice in sorted(slices.values(), key=lambda item: item.name):
             devices = tuple(
                 PublishedDevice(
-                    item,
+                    resource_slice,
                     device,
-                    _taints(item, device, taint_rules),
+                    _device_taints(resource_slice, device, taint_rules),
                     shares=features.shares,
                     lists=features.lists,
                 )
-                for device in item.spec.devices
+                for device in resource_slice.spec.devices
             )
-            known = _Slice(item, devices)
-            self._by_pool[item.spec.driver, item.spec.pool.name].append(known)
-            node_name = item.spec.node_name
-            counts_everywhere = known.has_counters and features.counters_apply_to_all_nodes
+            slice_ = _Slice(resource_slice.name, resource_slice.spec, devices)
+            self._by_pool[slice_.pool_id].append(slice_)
+            node_name = slice_.spec.node_name
+            counts_everywhere = slice_.has_counters and features.counters_apply_to_all_nodes
             if node_name and not counts_everywhere:
-                self._by_node[node_name].append(known)
+                self._by_node[node_name].append(slice_)
             else:
-                self._shared.append(known)
+                self._multi_node_slices.append(slice_)
 
     def pools(self, node: NodeView) -> tuple[DevicePool, ...]:
         """Return the pools with devices for this node, in the order in which they are tried."""
-        held = self._pools.get(node.name)
-        if held is None or held[0] is not node.node:
-            held = self._pools[node.name] = node.node, tuple(self._gather(node))
-        return held[1]
+        cached = self._pool_cache.get(node.name)
+        if cached is not None:
+            cached_node, pools = cached
+            if cached_node is node.node:
+                return pools
+        pools = tuple(self._gather_pools(node))
+        self._pool_cache[node.name] = node.node, pools
+        return pools
 
     def ignored_pools(self, node: NodeView) -> Iterator[PoolId]:
         """Yield the node's pools that are ignored because DRAPartitionableDevices is off."""
         if self.features.partitions:
             return
-        found = {
-            (known.item.spec.driver, known.item.spec.pool.name)
-            for known in self._shared
-            if known.item.spec.per_device_node_selection
-            and any(device.reaches(node) for device in known.devices)
-        }
-        yield from sorted(found)
-
-    def _gather(self, node: NodeView) -> list[DevicePool]:
-        found: dict[PoolId, list[_Slice]] = {}
-        for known in (*self._by_node.get(node.name, ()), *self._shared):
-            if not self._readable(known) or not self._concerns(known, node):
+        pool_ids: set[PoolId] = set()
+        for slice_ in self._multi_node_slices:
+            if not slice_.spec.per_device_node_selection:
                 continue
-            key = known.item.spec.driver, known.item.spec.pool.name
-            others = found.get(key)
-            if others is None or known.generation > others[0].generation:
-                found[key] = [known]
-            elif known.generation == others[0].generation:
-                others.append(known)
-        pools = [
-            pool for id_, slices in found.items() if (pool := self._pool(id_, slices)) is not None
-        ]
+            if any(device.reaches(node) for device in slice_.devices):
+                pool_ids.add(slice_.pool_id)
+        yield from sorted(pool_ids)
+
+    def _gather_pools(self, node: NodeView) -> list[DevicePool]:
+        """Group the slices that apply to the node into pools, sorted in the order of the search."""
+        slices_by_pool: dict[PoolId, list[_Slice]] = {}
+        for slice_ in (*self._by_node.get(node.name, ()), *self._multi_node_slices):
+            if not self._is_supported(slice_) or not self._applies_to_node(slice_, node):
+                continue
+            # Only the slices of a pool's newest generation count.
+            pool_id = slice_.pool_id
+            newest = slices_by_pool.get(pool_id)
+            if newest is None or slice_.generation > newest[0].generation:
+                slices_by_pool[pool_id] = [slice_]
+            elif slice_.generation == newest[0].generation:
+                newest.append(slice_)
+
+        pools = []
+        for pool_id, slices in slices_by_pool.items():
+            pool = self._build_pool(pool_id, slices)
+            if pool is not None:
+                pools.append(pool)
         if self.features.binding_conditions:
-            return sorted(pools, key=lambda pool: (_binds_late(pool), pool.id))
+            # Devices with binding conditions make the pod wait, so their pools are tried last.
+            return sorted(pools, key=lambda pool: (_has_binding_conditions(pool), pool.id))
         return sorted(pools, key=lambda pool: pool.id)
 
-    def _readable(self, known: _Slice) -> bool:
+    def _is_supported(self, slice_: _Slice) -> bool:
         """Return whether the scheduler considers a ResourceSlice.
 
         It ignores slices that need a disabled feature, such as partitionable devices.
         """
-        spec = known.item.spec
         if not self.features.partitions:
-            skips_counters = known.has_counters and self.features.separate_counters
-            if skips_counters or spec.per_device_node_selection is not None:
+            has_only_counters = slice_.has_counters and self.features.separate_counters
+            if has_only_counters or slice_.spec.per_device_node_selection is not None:
                 return False
-        return not (self.features.ignores_groups and _has_groups(known))
+        return not (self.features.ignores_groups and _uses_compatibility_groups(slice_))
 
-    def _concerns(self, known: _Slice, node: NodeView) -> bool:
-        spec = known.item.spec
+    def _applies_to_node(self, slice_: _Slice, node: NodeView) -> bool:
+        spec = slice_.spec
         if (
-            known.has_counters
+            slice_.has_counters
             and self.features.counters_apply_to_all_nodes
             and self.features.partitions
         ):
             return True
         if spec.node_name or spec.all_nodes or spec.node_selector is not None:
-            return _reaches(spec, node)
+            return _includes_node(spec, node)
         return bool(spec.per_device_node_selection) and any(
-            device.reaches(node) for device in known.devices
+            device.reaches(node) for device in slice_.devices
         )
 
-    def _pool(self, pool: PoolId, node_slices: Sequence[_Slice]) -> DevicePool | None:
+    def _build_pool(self, pool_id: PoolId, node_slices: Sequence[_Slice]) -> DevicePool | None:
         """Build a device pool from the ResourceSlices that are available to one node.
 
         Returns None if the slices are outdated: some are missing, and the driver has already
         published a newer generation of the pool.
         """
-        expected = node_slices[0].item.spec.pool.resource_slice_count
-        every: Sequence[_Slice] = node_slices
+        expected = node_slices[0].spec.pool.resource_slice_count
+        all_slices: Sequence[_Slice] = node_slices
         if len(node_slices) != expected and self.features.only_complete:
+            # The pool may still be complete: the missing slices may be for other nodes.
             generation = node_slices[0].generation
-            if any(known.generation > generation for known in self._by_pool[pool]):
+            if any(slice_.generation > generation for slice_ in self._by_pool[pool_id]):
                 return None
-            every = [
-                known
-                for known in self._by_pool[pool]
-                if known.generation == generation
-                and not (self.features.ignores_groups and _has_groups(known))
+            all_slices = [
+                slice_
+                for slice_ in self._by_pool[pool_id]
+                if slice_.generation == generation
+                and not (self.features.ignores_groups and _uses_compatibility_groups(slice_))
             ]
-            if len(every) != expected:
-                return DevicePool(pool, slices=len(every), expected=expected)
+            if len(all_slices) != expected:
+                return DevicePool(pool_id, slices=len(all_slices), expected=expected)
+
         if not self.features.partitions:
-            devices = tuple(device for known in node_slices for device in known.devices)
+            devices = _devices_in(node_slices)
             return DevicePool(
-                pool,
+                pool_id,
                 devices,
-                slices=len(every),
+                slices=len(all_slices),
                 expected=expected,
-                problem=_repeated_device(devices),
+                problem=_duplicate_device_error(devices),
             )
-        names = {known.item.name for known in node_slices}
-        separate = self.features.separate_counters
-        devices = _devices(known for known in node_slices if not (separate and known.has_counters))
-        elsewhere = _devices(
-            known for known in every if not known.has_counters and known.item.name not in names
+
+        # With partitionable devices, the pool's shared counters and the devices that consume them
+        # on other nodes matter too.
+        node_slice_names = {slice_.name for slice_ in node_slices}
+        device_slices = node_slices
+        if self.features.separate_counters:
+            device_slices = [slice_ for slice_ in node_slices if not slice_.has_counters]
+        devices = _devices_in(device_slices)
+        other_devices = _devices_in(
+            slice_
+            for slice_ in all_slices
+            if not slice_.has_counters and slice_.name not in node_slice_names
         )
         counters: dict[Counter, int] = {}
-        problem = _repeated_device(devices) or _read_counters(every, counters)
+        problem = (
+            _duplicate_device_error(devices)
+            or _read_counters(all_slices, counters)
+            or _unknown_counter_error((*devices, *other_devices), counters)
+        )
         return DevicePool(
-            pool,
-            devices,
-            elsewhere,
-            counters,
-            len(every),
-            expected,
-            problem or _unknown_counter((*devices, *elsewhere), counters),
+            pool_id, devices, other_devices, counters, len(all_slices), expected, problem
         )
 
 
-def _devices(slices: Iterable[_Slice]) -> tuple[PublishedDevice, ...]:
-    return tuple(device for known in slices for device in known.devices)
+def _devices_in(slices: Iterable[_Slice]) -> tuple[PublishedDevice, ...]:
+    return tuple(device for slice_ in slices for device in slice_.devices)
 
 
-def _taints(
-    item: ResourceSlice, device: Device, rules: Sequence[DeviceTaintRule]
+def _device_taints(
+    resource_slice: ResourceSlice, device: Device, rules: Sequence[DeviceTaintRule]
 ) -> tuple[tuple[DeviceTaint, str], ...]:
+    """Return the device's own taints and those that the rules add, as (taint, rule name or "")."""
     taints = [(taint, "") for taint in device.taints]
     for rule in rules:
-        wanted = rule.spec.device_selector
+        selector = rule.spec.device_selector
+        # A rule without a selector matches no device. A field that is not set matches any value.
         if (
-            wanted is not None
-            and wanted.driver in (None, item.spec.driver)
-            and wanted.pool in (None, item.spec.pool.name)
-            and wanted.device in (None, device.name)
+            selector is not None
+            and selector.driver in (None, resource_slice.spec.driver)
+            and selector.pool in (None, resource_slice.spec.pool.name)
+            and selector.device in (None, device.name)
         ):
             taints.append((rule.spec.taint, rule.name))
     return tuple(taints)
 
 
-def _has_groups(known: _Slice) -> bool:
+def _uses_compatibility_groups(slice_: _Slice) -> bool:
     return any(
         consumed.compatibility_groups
-        for device in known.devices
+        for device in slice_.devices
         for consumed in device.spec.consumes_counters
     )
 
 
-def _binds_late(pool: DevicePool) -> bool:
+def _has_binding_conditions(pool: DevicePool) -> bool:
     return any(device.spec.binding_conditions for device in pool.devices)
 
 
-def _repeated_device(devices: Iterable[PublishedDevice]) -> str:
+def _duplicate_device_error(devices: Iterable[PublishedDevice]) -> str:
+    """Return an error message if two devices have the same name, otherwise ""."""
     seen: set[DeviceId] = set()
     for device in devices:
         if device.id in seen:
@@ -377,22 +425,25 @@ def _read_counters(slices: Iterable[_Slice], counters: dict[Counter, int]) -> st
 
     Returns an error message if two counter sets have the same name, otherwise "".
     """
-    sets: set[str] = set()
-    for known in slices:
-        for counter_set in known.item.spec.shared_counters:
-            if counter_set.name in sets:
+    set_names: set[str] = set()
+    for slice_ in slices:
+        for counter_set in slice_.spec.shared_counters:
+            if counter_set.name in set_names:
                 return f"duplicate counter set name {counter_set.name}"
-            sets.add(counter_set.name)
+            set_names.add(counter_set.name)
             for name, counter in counter_set.counters.items():
                 counters[counter_set.name, name] = to_nano(counter.value)
     return ""
 
 
-def _unknown_counter(devices: Iterable[PublishedDevice], counters: Mapping[Counter, int]) -> str:
-    sets = {counter_set for counter_set, _ in counters}
+def _unknown_counter_error(
+    devices: Iterable[PublishedDevice], counters: Mapping[Counter, int]
+) -> str:
+    """Return an error message if a device consumes a counter that the pool lacks, otherwise ""."""
+    set_names = {counter_set for counter_set, _ in counters}
     for device in devices:
         for (counter_set, name), _ in device.counters:
-            if counter_set not in sets:
+            if counter_set not in set_names:
                 return f"counter set {counter_set} not found"
             if (counter_set, name) not in counters:
                 return f"counter {name} not found in counter set {counter_set}"

@@ -1,5 +1,9 @@
 """The device requests in a pod's claims, and the matching of their selectors and tolerations.
 
+This is the demand side of the search for DRA devices. A `WantedClaim` is a ResourceClaim that still
+needs devices. Each `WantedRequest` in it answers whether a given device suits it: whether the CEL
+selectors match, and how much of the device's capacity the request would consume.
+
 Upstream: dynamic-resource-allocation structured/internal/incubating/allocator_incubating.go
 (v0.37.3), requestAccessor, isSelectable, selectorsMatch; resourceclaim/devicetoleration.go
 (v0.37.2), ToleratesTaint.
@@ -60,7 +64,9 @@ class WantedRequest(Record, eq=False, dict=True):
     Empty for an ordinary device request.
     """
     _matches: dict[PublishedDevice, bool | AbortedError] = field(default_factory=dict)
+    """A cache for `matches`: the result for each device, or the error that it raised."""
     _shares: dict[PublishedDevice, dict[str, Share] | None] = field(default_factory=dict)
+    """A cache of the results of `shares`."""
 
     @property
     def full_name(self) -> str:
@@ -76,6 +82,7 @@ class WantedRequest(Record, eq=False, dict=True):
 
     @property
     def takes_all(self) -> bool:
+        """Whether the request has `allocationMode: All`, and so needs every matching device."""
         return self.spec.allocation_mode == ALL_DEVICES
 
     @property
@@ -121,7 +128,9 @@ class WantedRequest(Record, eq=False, dict=True):
         if device not in self._shares:
             amounts = self.capacity_on(device, features)
             capacities = device.spec.capacity
-            if self.is_free(features):  # it needs no more than the device has, under no policy
+            if self.is_free(features):
+                # Such a request only needs the device to have the amounts that it names. Other
+                # capacities and the `requestPolicy` are left out.
                 named = capacities.keys() & amounts.keys()
                 capacities = {
                     name: DeviceCapacity(capacities[name].value) for name in sorted(named)
@@ -130,16 +139,19 @@ class WantedRequest(Record, eq=False, dict=True):
         return self._shares[device]
 
     def capacity_on(self, device: PublishedDevice, features: Features) -> Mapping[str, Quantity]:
-        """Return `capacity`, with the names as the device spells them. Raises AbortedError."""
+        """Return the requested amounts by capacity, named as the device names its capacities.
+
+        For example, a device may list "gpu.example.com/memory" as "memory". Raises AbortedError if
+        the request uses both names, which kschedx does not model.
+        """
         if not features.capacity_by_domain:
             return self.capacity
-        amounts = {
-            next(
-                (spelling for spelling in device.spellings(name) if spelling in device.capacities),
-                name,
-            ): amount
-            for name, amount in self.capacity.items()
-        }
+        amounts = {}
+        for name, amount in self.capacity.items():
+            on_device = (
+                spelling for spelling in device.spellings(name) if spelling in device.capacities
+            )
+            amounts[next(on_device, name)] = amount
         if len(amounts) < len(self.capacity):
             raise AbortedError(NotModelled(f"request {self.name} with two names for one capacity"))
         return amounts
@@ -153,45 +165,49 @@ class WantedRequest(Record, eq=False, dict=True):
 
         Raises AbortedError on a selector error.
         """
-        known = self._matches.get(device)
-        if known is None:
+        result = self._matches.get(device)
+        if result is None:
             try:
-                known = self._select(device)
+                result = self._evaluate_selectors(device)
             except AbortedError as error:
-                known = error
-            self._matches[device] = known
-        if isinstance(known, AbortedError):
-            raise known
-        return known
+                result = error
+            self._matches[device] = result
+        if isinstance(result, AbortedError):
+            raise result
+        return result
 
-    def _select(self, device: PublishedDevice) -> bool:
-        for owner, index, selector in self.selectors():
+    def _evaluate_selectors(self, device: PublishedDevice) -> bool:
+        for class_name, index, selector in self.selectors():
             expression = selector.cel.expression if selector.cel is not None else ""
-            claim = "" if owner else self.claim
+            # An error names the object that has the selector: either the class or the claim.
+            claim = "" if class_name else self.claim
             try:
                 if not device.matches(compile_selector(expression, self.minor)):
                     return False
             except CompileError as error:
-                failed = SelectorFailed(claim, owner, index, expression, str(error))
-                raise AbortedError(failed) from error
-            except NotEvaluatedError as error:
+                cause = SelectorFailed(claim, class_name, index, expression, str(error))
+                raise AbortedError(cause) from error
+            except NotEvaluatedError as error:  # CEL that kschedx cannot evaluate
                 raise AbortedError(
                     NotModelled(f"device selector {expression!r} ({error})")
                 ) from error
             except EvaluationError as error:
                 decision = compile_selector(expression, self.minor).decided_by(device.selectable)
-                lacks = (each.source for each in decision.readings if each.value is None)
-                failed = SelectorFailed(
+                # The parts of the expression that read something that the device does not have.
+                missing_parts = (
+                    reading.source for reading in decision.readings if reading.value is None
+                )
+                cause = SelectorFailed(
                     claim,
-                    owner,
+                    class_name,
                     index,
                     expression,
                     str(error),
                     str(device),
                     self.full_name,
-                    next(lacks, ""),
+                    next(missing_parts, ""),
                 )
-                raise AbortedError(failed) from error
+                raise AbortedError(cause) from error
         return True
 
 
@@ -221,27 +237,24 @@ def wanted_claim(
     the names of those requests to their extended resources.
     """
     key = f"{claim.namespace}/{claim.name}"
-    requests = tuple(
-        tuple(
-            WantedRequest(
-                key,
-                name,
-                parent,
-                spec,
-                classes.get(spec.device_class_name),
-                minor,
-                (resources or {}).get(name, ""),
+    resource_by_request = resources or {}
+    requests = []
+    for request in claim.spec.devices.requests:
+        alternatives = []
+        for name, parent, spec in _alternatives(request):
+            device_class = classes.get(spec.device_class_name)
+            resource = resource_by_request.get(name, "")
+            alternatives.append(
+                WantedRequest(key, name, parent, spec, device_class, minor, resource)
             )
-            for name, parent, spec in _alternatives(request)
-        )
-        for request in claim.spec.devices.requests
-    )
-    return WantedClaim(key, requests, claim.spec.devices.constraints)
+        requests.append(tuple(alternatives))
+    return WantedClaim(key, tuple(requests), claim.spec.devices.constraints)
 
 
 def _alternatives(
     request: DeviceRequest,
 ) -> Iterator[tuple[str, str, ExactDeviceRequest | DeviceSubRequest]]:
+    """Yield (name, parent's name, spec) for each subrequest, or else for the request itself."""
     if request.exactly is not None:
         yield request.name, "", request.exactly
         return
@@ -249,7 +262,7 @@ def _alternatives(
         yield alternative.name, request.name, alternative
 
 
-_BLOCKING: Final = (NO_SCHEDULE, NO_EXECUTE)
+_BLOCKING_EFFECTS: Final = (NO_SCHEDULE, NO_EXECUTE)
 EXISTS: Final = "Exists"
 EQUAL: Final = "Equal"
 
@@ -278,7 +291,7 @@ def untolerated_taint(
     The result is (taint, name of the DeviceTaintRule that adds the taint).
     """
     for taint, rule in device.taints:
-        if taint.effect in _BLOCKING and not any(
+        if taint.effect in _BLOCKING_EFFECTS and not any(
             tolerates(toleration, taint) for toleration in request.tolerations
         ):
             return taint, rule

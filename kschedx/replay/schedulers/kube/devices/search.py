@@ -1,5 +1,10 @@
 """The search for devices on one node, which is first fit with full backtracking.
 
+It answers whether a node can serve all of a pod's ResourceClaims at once, and with which DRA
+devices. The search goes through the claims, their requests and the requested devices in order, and
+takes the first device that is possible. If a later request finds none, it undoes the last choice
+and tries the next device. Each device that is tried counts as a "step".
+
 Upstream: dynamic-resource-allocation structured/internal/incubating/allocator_incubating.go
 (v0.34.4, v0.35.4, v0.36.8, v0.37.3, v0.38.0-rc.0), Allocate, validateDeviceRequest, allocateOne.
 Differences: upstream stops the search after a timeout. kschedx stops after the number of steps that
@@ -43,7 +48,9 @@ class TooLongError(Exception):
     """The search needs more steps than the real scheduler can take before its timeout."""
 
 
-class _End(enum.Enum):
+class _Outcome(enum.Enum):
+    """The outcome of one branch of the search."""
+
     FOUND = enum.auto()
     NOTHING = enum.auto()
     TOO_MANY = enum.auto()
@@ -53,9 +60,15 @@ class _End(enum.Enum):
     """
 
 
-_Steps = Generator["_Steps", _End, _End]
+_SearchCall = Generator["_SearchCall", _Outcome, _Outcome]
+"""One call of a recursive search method, written as a generator.
+
+`outcome = yield self._method(...)` stands for a recursive call: `DeviceSearch.run` runs the yielded
+generator, and sends its return value back.
+"""
 
 OnDeadEnd = Callable[[int, WantedRequest], None]
+"""A callback for a request that finds no device. It gets the claim's index and the request."""
 
 
 class DeviceSearch:
@@ -66,7 +79,7 @@ class DeviceSearch:
         claims: Sequence[WantedClaim],
         supply: Supply,
         max_steps: int,
-        on_dead_end: OnDeadEnd = lambda place, request: None,
+        on_dead_end: OnDeadEnd = lambda claim_index, request: None,
     ) -> None:
         """Set up the search.
 
@@ -78,6 +91,7 @@ class DeviceSearch:
         self.features = supply.features
         self.holdings = Holdings(len(claims), supply)
         self.steps = 0
+        """The steps that the real scheduler would have taken so far, including skipped ones."""
         self._node = supply.node
         self._max_steps = max_steps
         self._on_dead_end = on_dead_end
@@ -87,9 +101,11 @@ class DeviceSearch:
             if pool.usable or not self.features.only_complete
             for device in pool.devices
         ]
+        """The devices of the node's pools, in the order in which they are tried."""
         self._dead_ends = DeadEnds(claims, self.candidates, self.holdings)
-        self._work = 0
-        self._every: dict[WantedRequest, list[PublishedDevice]] = {}
+        self._executed_steps = 0
+        """The steps that were really executed."""
+        self._required_devices: dict[WantedRequest, list[PublishedDevice]] = {}
         """The devices needed by each request with allocationMode All."""
 
     def prepare(self) -> None:
@@ -97,8 +113,8 @@ class DeviceSearch:
 
         Raises AbortedError.
         """
-        for place, claim in enumerate(self.claims):
-            self._check(place, claim)
+        for claim_index, claim in enumerate(self.claims):
+            self._prepare_claim(claim_index, claim)
 
     def run(self) -> bool:
         """Search, and return whether all claims get devices. The chosen ones are in `holdings`.
@@ -106,39 +122,44 @@ class DeviceSearch:
         Raises AbortedError or TooLongError.
         """
         self.prepare()
-        calls = [self._claim(0)]
-        end: _End | None = None
-        while calls:  # upstream recurses for each device, which is too deep for Python
+        # Upstream recurses for each device, which is too deep for Python. So this loop keeps its
+        # own call stack of generators.
+        stack = [self._search_claim(0)]
+        outcome: _Outcome | None = None
+        while stack:
             try:
-                calls.append(calls[-1].send(end))  # type: ignore[arg-type]  # None starts it
-                end = None
-            except StopIteration as done:
-                end = done.value
-                calls.pop()
-        return end is _End.FOUND
+                nested_call = stack[-1].send(outcome)  # type: ignore[arg-type]  # None starts it
+                stack.append(nested_call)
+                outcome = None
+            except StopIteration as returned:
+                outcome = returned.value
+                stack.pop()
+        return outcome is _Outcome.FOUND
 
-    def _check(self, place: int, claim: WantedClaim) -> None:
+    def _prepare_claim(self, claim_index: int, claim: WantedClaim) -> None:
         """Check that a claim does not ask for too many devices, and set up its constraints.
 
-        `place` is the index of the claim. Raises AbortedError if the claim cannot be allocated as
-        written.
+        Raises AbortedError if the claim cannot be allocated as written.
         """
         total = 0
         for alternatives in claim.requests:
-            number = min(self._device_counts(alternatives))
-            if self.features.limit_by_request and total + number > MAX_DEVICES_PER_CLAIM:
+            # Which subrequest will be used is not known yet, so count the smallest.
+            device_count = min(self._device_counts(alternatives))
+            if self.features.limit_by_request and total + device_count > MAX_DEVICES_PER_CLAIM:
                 name = alternatives[0].parent or alternatives[0].name
                 raise AbortedError(
-                    TooManyDevices(claim.key, name, number, total, MAX_DEVICES_PER_CLAIM)
+                    TooManyDevices(claim.key, name, device_count, total, MAX_DEVICES_PER_CLAIM)
                 )
-            total += number
+            total += device_count
         if total > MAX_DEVICES_PER_CLAIM:
             raise AbortedError(TooManyDevices(claim.key, "", total, 0, MAX_DEVICES_PER_CLAIM))
-        self.holdings.constraints[place] = [
-            self._constraint(claim.key, index, spec) for index, spec in enumerate(claim.constraints)
+        self.holdings.constraints[claim_index] = [
+            self._build_constraint(claim.key, index, spec)
+            for index, spec in enumerate(claim.constraints)
         ]
 
-    def _constraint(self, claim: str, index: int, spec: DeviceConstraint) -> Constraint:
+    def _build_constraint(self, claim_key: str, index: int, spec: DeviceConstraint) -> Constraint:
+        """Build the claim's constraint number `index`. Raises AbortedError if unsupported."""
         requests = frozenset(spec.requests)
         if spec.match_attribute is not None:
             return Constraint(spec.match_attribute, requests)
@@ -147,45 +168,54 @@ class DeviceSearch:
             return Constraint(
                 spec.distinct_attribute, requests, distinct=True, remembers_values=remembers
             )
-        raise AbortedError(ConstraintNotSupported(claim, index))
+        raise AbortedError(ConstraintNotSupported(claim_key, index))
 
     def _device_counts(self, alternatives: Sequence[WantedRequest]) -> list[int]:
-        numbers = []
-        matches: list[dict[PublishedDevice, bool]] = [{} for _ in alternatives]
+        """Return how many devices each subrequest, or the one plain request, needs on this node.
+
+        For `allocationMode: All`, this also finds and stores the devices. Raises AbortedError.
+        """
+        counts = []
+        match_caches: list[dict[PublishedDevice, bool]] = [{} for _ in alternatives]
         for index, request in enumerate(alternatives):
             if request.asks_admin_access and not self.features.admin_access:
                 raise AbortedError(
                     RequestNotSupported(request.claim, request.name, "DRAAdminAccess")
                 )
             if request.takes_all:
-                # In 1.35 the second alternative sees the results of the first.
-                known = matches[index if self.features.combinations else max(index - 1, 0)]
-                self._every[request] = self._all_matching_devices(request, known)
-                numbers.append(len(self._every[request]))
+                # Before 1.36, the second subrequest gets the cached selector results of the first.
+                cache_index = index if self.features.combinations else max(index - 1, 0)
+                self._required_devices[request] = self._all_matching_devices(
+                    request, match_caches[cache_index]
+                )
+                counts.append(len(self._required_devices[request]))
             else:
-                numbers.append(request.count)
-        return numbers
+                counts.append(request.count)
+        return counts
 
     def _all_matching_devices(
-        self, request: WantedRequest, known: dict[PublishedDevice, bool]
+        self, request: WantedRequest, match_cache: dict[PublishedDevice, bool]
     ) -> list[PublishedDevice]:
         """Return the devices that a request with allocationMode All needs.
 
-        `known` caches which devices match.
+        `match_cache` caches which devices match.
         """
-        found = []
+        devices = []
         for pool in self.pools:
             if not pool.usable:
-                where = request.claim, request.name, *pool.id
-                raise AbortedError(PoolBlocksAll(*where, invalid=not pool.incomplete))
+                # With an incomplete or invalid pool, nobody can tell what "all devices" are.
+                cause = PoolBlocksAll(
+                    request.claim, request.name, *pool.id, invalid=not pool.incomplete
+                )
+                raise AbortedError(cause)
             for device in pool.devices:
-                if device not in known:
-                    known[device] = self.selects(request, device)
-                if known[device] and self._counts(request, device):
-                    found.append(device)
-        return found
+                if device not in match_cache:
+                    match_cache[device] = self.selects(request, device)
+                if match_cache[device] and self._is_included_in_all(request, device):
+                    devices.append(device)
+        return devices
 
-    def _counts(self, request: WantedRequest, device: PublishedDevice) -> bool:
+    def _is_included_in_all(self, request: WantedRequest, device: PublishedDevice) -> bool:
         """Return whether a request with `allocationMode: All` includes this device.
 
         The request skips a device that has too little capacity for it.
@@ -201,6 +231,7 @@ class DeviceSearch:
         )
 
     def reaches(self, device: PublishedDevice) -> bool:
+        """Return whether the node of this search can access the device."""
         return device.reaches(self._node)
 
     def selects(self, request: WantedRequest, device: PublishedDevice) -> bool:
@@ -212,90 +243,115 @@ class DeviceSearch:
             return False
         return request.matches(device) and self.reaches(device)
 
-    def _claim(self, place: int) -> _Steps:
-        if place == len(self.claims):
-            return _End.FOUND
-        end = yield self._request(place, 0)
+    def _search_claim(self, claim_index: int) -> _SearchCall:
+        """Search for the devices of this claim and of all later claims."""
+        if claim_index == len(self.claims):
+            return _Outcome.FOUND
+        outcome = yield self._search_request(claim_index, 0)
         # Other devices for an earlier claim do not change how many this one may have.
-        return _End.NOTHING if end is _End.TOO_MANY else end
+        return _Outcome.NOTHING if outcome is _Outcome.TOO_MANY else outcome
 
-    def _request(self, place: int, index: int) -> _Steps:
-        requests = self.claims[place].requests
-        if index == len(requests):
-            return (yield self._claim(place + 1))
-        alternatives = requests[index]
-        if not alternatives[0].parent:
-            return (yield self._devices(place, index, 0, 0, 0))
-        ends = set()
-        for choice in range(len(alternatives)):
-            end = yield self._devices(place, index, choice, 0, 0)
-            if end is _End.FOUND:
-                return end
-            ends.add(end)
-        return _End.TOO_MANY if ends == {_End.TOO_MANY} else _End.NOTHING
+    def _search_request(self, claim_index: int, request_index: int) -> _SearchCall:
+        """Search for the devices of this request and of everything after it."""
+        requests = self.claims[claim_index].requests
+        if request_index == len(requests):
+            return (yield self._search_claim(claim_index + 1))
+        alternatives = requests[request_index]
+        if not alternatives[0].parent:  # a plain request, without `firstAvailable`
+            return (
+                yield self._search_device(claim_index, request_index, 0, chosen_count=0, start=0)
+            )
+        failures = set()
+        for subrequest_index in range(len(alternatives)):
+            outcome = yield self._search_device(
+                claim_index, request_index, subrequest_index, chosen_count=0, start=0
+            )
+            if outcome is _Outcome.FOUND:
+                return outcome
+            failures.add(outcome)
+        return _Outcome.TOO_MANY if failures == {_Outcome.TOO_MANY} else _Outcome.NOTHING
 
-    def _devices(self, place: int, index: int, choice: int, had: int, start: int) -> _Steps:
-        """Search for one more device for a request.
+    def _search_device(
+        self,
+        claim_index: int,
+        request_index: int,
+        subrequest_index: int,
+        chosen_count: int,
+        start: int,
+    ) -> _SearchCall:
+        """Search for one more device for a request, and then for everything after it.
 
-        `place` is the index of the claim, `index` that of the request, and `choice` that of the
-        subrequest being tried. `had` is the number of devices that the request already has.
-        Candidate devices before index `start` are skipped.
+        `subrequest_index` is 0 for a request without subrequests. `chosen_count` is the number of
+        devices that the request already has. Candidates before the index `start` are skipped.
         """
-        where = (place, index, choice, had)
-        before = self.steps
-        steps = self._dead_ends.steps(where, start)
-        self._step(steps or 1)
-        if steps:
-            return _End.NOTHING
-        request = self.claims[place].requests[index][choice]
-        every = self._every.get(request)
-        number = request.count if every is None else len(every)
-        if not number:
-            return _End.NOTHING
-        if had >= number:
-            return (yield self._request(place, index + 1))
-        if number - had > MAX_DEVICES_PER_CLAIM - len(self.holdings.chosen[place]):
-            return _End.TOO_MANY
-        again = choice
-        first = start
-        if every is not None:
-            candidates = every
-            first = had
-            stop = had + 1
-            # 1.35 goes on with the first alternative.
-            again = choice if self.features.combinations else 0
+        progress = (claim_index, request_index, subrequest_index, chosen_count)
+        steps_before = self.steps
+        # If this state has failed before, count its steps again without repeating them.
+        known_failure_steps = self._dead_ends.steps(progress, start)
+        self._count_steps(known_failure_steps or 1)
+        if known_failure_steps:
+            return _Outcome.NOTHING
+
+        request = self.claims[claim_index].requests[request_index][subrequest_index]
+        # Only a request with `allocationMode: All` has such a list.
+        required_devices = self._required_devices.get(request)
+        needed_count = request.count if required_devices is None else len(required_devices)
+        if not needed_count:
+            return _Outcome.NOTHING  # a request for all devices needs at least one
+        if chosen_count >= needed_count:
+            return (yield self._search_request(claim_index, request_index + 1))
+        room_in_claim = MAX_DEVICES_PER_CLAIM - len(self.holdings.chosen[claim_index])
+        if needed_count - chosen_count > room_in_claim:
+            return _Outcome.TOO_MANY
+
+        if required_devices is not None:
+            # There is no choice: the request must get the next device in its list.
+            candidates = required_devices
+            positions = range(chosen_count, chosen_count + 1)
+            # Before 1.36, upstream goes on with the first subrequest, whichever it was trying.
+            next_subrequest = subrequest_index if self.features.combinations else 0
         else:
             candidates = self.candidates
-            stop = len(self.candidates)
-        for position in range(first, stop):
-            if not self._take(place, request, candidates[position]):
-                continue
-            after = position + 1 if self.features.combinations and every is None else 0
-            end = yield self._devices(place, index, again, had + 1, after)
-            if end is _End.FOUND:
-                return end
-            self.holdings.drop(place)
-            if end is _End.TOO_MANY or every is not None:
-                return end
-        self._on_dead_end(place, request)
-        self._dead_ends.record(where, start, self.steps - before)
-        return _End.NOTHING
+            positions = range(start, len(candidates))
+            next_subrequest = subrequest_index
+        # Looking only at later candidates tries each set of devices once, and not in every order.
+        skips_earlier = self.features.combinations and required_devices is None
 
-    def _take(self, place: int, request: WantedRequest, device: PublishedDevice) -> bool:
-        self._step()
-        if self.holdings.busy(place, request, device):
+        for position in positions:
+            if not self._try_device(claim_index, request, candidates[position]):
+                continue
+            next_start = position + 1 if skips_earlier else 0
+            outcome = yield self._search_device(
+                claim_index, request_index, next_subrequest, chosen_count + 1, next_start
+            )
+            if outcome is _Outcome.FOUND:
+                return outcome
+            self.holdings.drop(claim_index)
+            if outcome is _Outcome.TOO_MANY or required_devices is not None:
+                return outcome  # another device for this request would not help
+        self._on_dead_end(claim_index, request)
+        self._dead_ends.record(progress, start, self.steps - steps_before)
+        return _Outcome.NOTHING
+
+    def _try_device(
+        self, claim_index: int, request: WantedRequest, device: PublishedDevice
+    ) -> bool:
+        """Try to allocate the device to the request, and return whether that worked."""
+        self._count_steps()
+        if self.holdings.busy(claim_index, request, device):
             return False
-        if not request.takes_all:
+        if not request.takes_all:  # the devices of a request for all were selected in `prepare`
             if not self.selects(request, device):
                 return False
             if self.features.shares and not self.holdings.fits(request, device):
                 return False
-        return self.holdings.take(place, request, device)
+        return self.holdings.take(claim_index, request, device)
 
-    def _step(self, steps: int = 1) -> None:
+    def _count_steps(self, steps: int = 1) -> None:
+        """Count `steps` of the real scheduler as one step here. Raises TooLongError at a limit."""
         self.steps += steps
-        self._work += 1
-        if self.steps > self._max_steps or self._work > MAX_SEARCH_WORK:
+        self._executed_steps += 1
+        if self.steps > self._max_steps or self._executed_steps > MAX_SEARCH_WORK:
             raise TooLongError
 
 
@@ -316,73 +372,89 @@ class DeadEnds:
         candidates: Sequence[PublishedDevice],
         holdings: Holdings,
     ) -> None:
-        alternatives = [each for claim in claims for each in claim.requests]
-        self._requests = [request for each in alternatives for request in each]
-        specs = [spec for claim in claims for spec in claim.constraints]
-        self._attributes = [spec.match_attribute or spec.distinct_attribute or "" for spec in specs]
-        self._places = {device: place for place, device in enumerate(candidates)}
+        self._requests: list[WantedRequest] = []
+        for claim in claims:
+            for alternatives in claim.requests:
+                self._requests += alternatives
+        constraints = [spec for claim in claims for spec in claim.constraints]
+        self._attributes = [
+            spec.match_attribute or spec.distinct_attribute or "" for spec in constraints
+        ]
+        """The names of the device attributes that constraints compare."""
+        self._positions = {device: position for position, device in enumerate(candidates)}
         self._holdings = holdings
-        self._kinds: dict[PublishedDevice, Hashable] = {}
+        self._equivalence_keys: dict[PublishedDevice, Hashable] = {}
         self._steps: dict[Hashable, int] = {}
-        features = holdings.features
-        distinct = any(spec.distinct_attribute is not None for spec in specs)
-        self._comparable = features.returns_counters or not features.partitions
-        if distinct and not features.distinct_compares_all:
-            self._comparable = False  # the order in which devices were chosen matters, too
+        """The number of steps that each failed state took, by the state's key."""
 
-    def steps(self, where: tuple[int, ...], start: int) -> int:
+        # A state's key holds only which devices are chosen. In some releases more than that
+        # matters: rejected devices keep their counters, or the order of the choices counts.
+        features = holdings.features
+        leaks_counters = features.partitions and not features.returns_counters
+        has_distinct = any(spec.distinct_attribute is not None for spec in constraints)
+        depends_on_order = has_distinct and not features.distinct_compares_all
+        self._can_cache = not leaks_counters and not depends_on_order
+
+    def steps(self, progress: tuple[int, ...], start: int) -> int:
         """Return how many steps the device search spent on this state before it failed.
 
-        Returns 0 if the state is not cached. `where` identifies the next request to allocate.
-        `start` is the index of the first device that is still a candidate for that request.
+        Returns 0 if the state is not cached. `progress` holds the indexes of the current claim,
+        request and subrequest, and the number of devices that the request has. `start` is the index
+        of the first device that is still a candidate for that request.
         """
-        return self._steps.get(self._state_key(where, start), 0) if self._steps else 0
+        return self._steps.get(self._state_key(progress, start), 0) if self._steps else 0
 
-    def record(self, where: tuple[int, ...], start: int, steps: int) -> None:
-        if self._comparable and steps >= _MIN_STEPS_TO_CACHE:
-            self._steps[self._state_key(where, start)] = steps
+    def record(self, progress: tuple[int, ...], start: int, steps: int) -> None:
+        """Remember that the search failed from the current state, after so many steps."""
+        if self._can_cache and steps >= _MIN_STEPS_TO_CACHE:
+            self._steps[self._state_key(progress, start)] = steps
 
-    def _state_key(self, where: tuple[int, ...], start: int) -> Hashable:
+    def _state_key(self, progress: tuple[int, ...], start: int) -> Hashable:
         """Return the cache key of a search state.
 
         It covers the remaining candidates and the properties of the devices chosen so far.
         """
         chosen = Counter(
-            (each.request, self._kind(each.device, start))
+            (choice.request, self._device_key(choice.device, start))
             for devices in self._holdings.chosen
-            for each in devices
+            for choice in devices
         )
-        return where, start, frozenset(chosen.items())
+        return progress, start, frozenset(chosen.items())
 
-    def _kind(self, device: PublishedDevice, start: int) -> Hashable:
-        if start and self._places[device] >= start:
+    def _device_key(self, device: PublishedDevice, start: int) -> Hashable:
+        """Return what stands for a chosen device in the key of a search state."""
+        if start and self._positions[device] >= start:
+            # The choice takes this device from the remaining candidates, so its identity matters.
             return device
-        if device not in self._kinds:
-            self._kinds[device] = self._equivalence_key(device)
-        return self._kinds[device]
+        if device not in self._equivalence_keys:
+            self._equivalence_keys[device] = self._equivalence_key(device)
+        return self._equivalence_keys[device]
 
     def _equivalence_key(self, device: PublishedDevice) -> Hashable:
-        """Return a key that is equal for devices that are interchangeable in this search."""
+        """Return a key that is equal for devices that are interchangeable in this search.
+
+        The key is the device itself if no other device can be assumed to behave the same.
+        """
         holdings = self._holdings
-        if device.counters or device.shared or any(each.takes_all for each in self._requests):
+        if device.counters or device.shared or any(request.takes_all for request in self._requests):
             return device
         try:
-            return (
-                holdings.is_allocated(device),
-                holdings.is_supported(device),
-                *(
-                    request.matches(device)
-                    and holdings.fits(request, device)
-                    and not untolerated_taint(device, request)
-                    for request in self._requests
-                ),
-                *(_value(device, attribute) for attribute in self._attributes),
-            )
+            is_allocated = holdings.is_allocated(device)
+            is_supported = holdings.is_supported(device)
+            suits_request = [
+                request.matches(device)
+                and holdings.fits(request, device)
+                and not untolerated_taint(device, request)
+                for request in self._requests
+            ]
+            attribute_values = [_attribute_key(device, attribute) for attribute in self._attributes]
         except AbortedError:
             return device
+        return is_allocated, is_supported, *suits_request, *attribute_values
 
 
-def _value(device: PublishedDevice, attribute: str) -> Hashable:
+def _attribute_key(device: PublishedDevice, attribute: str) -> Hashable:
+    """Return an attribute's value in a comparable form; None if the device lacks the attribute."""
     try:
         return elements(device.attribute(attribute))
     except KeyError:

@@ -1,5 +1,10 @@
 """DynamicResources: the scheduler allocates devices for the pod's claims.
 
+This plugin rejects the nodes that cannot give a pod the devices, such as GPUs, that it asks for
+through Dynamic Resource Allocation (DRA). It scores nodes by how early in a `firstAvailable` list
+they can serve the pod. The search itself is in the package `kube.devices`, which is imported only
+for pods that need devices, because it loads slowly.
+
 Upstream: plugins/dynamicresources/dynamicresources.go, extendeddynamicresources.go (v1.35.4,
 v1.36.3, v1.37.2, v1.38.0-rc.0), PreEnqueue, PreFilter, Filter, PostFilter, Score.
 Differences: claims of a PodGroup are not modelled.
@@ -54,7 +59,7 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin, 
 
     @classmethod
     def from_args(cls, args: Mapping[str, Any], release: Release) -> Self:
-        read = read_args(DynamicResourcesArgs, cls.name, args)
+        parsed = read_args(DynamicResourcesArgs, cls.name, args)
         if "filterTimeout" in args and not release.enabled("DRASchedulerFilterTimeout"):
             raise unusable_args(cls.name, "filterTimeout needs DRASchedulerFilterTimeout")
         if "bindingTimeout" in args:
@@ -62,15 +67,16 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin, 
 
             if not features_of(release).binding_conditions:
                 raise unusable_args(cls.name, "bindingTimeout needs DRADeviceBindingConditions")
-        if seconds_in_duration(read.binding_timeout) < 1:
+        if seconds_in_duration(parsed.binding_timeout) < 1:
             raise unusable_args(cls.name, "bindingTimeout is less than a second")
         return cls(
             release,
-            seconds_in_duration(read.filter_timeout),
-            seconds_in_duration(read.binding_timeout),
+            seconds_in_duration(parsed.filter_timeout),
+            seconds_in_duration(parsed.binding_timeout),
         )
 
     def reads(self, pod: PodView) -> Reads:
+        # Each pod may have its own claims, made from a template, so pods cannot share a result.
         return Reads.NAME if pod.pod.spec.resource_claims else Reads.SPEC
 
     def reads_beyond_node(self, pod: PodView, cluster: ClusterView) -> bool:
@@ -80,22 +86,25 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin, 
         return not serving_classes(cluster).keys().isdisjoint(pod.spec_requests)
 
     def hold(self, pod: PodView, cluster: ClusterView) -> Iterator[Cause]:
+        """Yield a claim's problem that keeps the pod out of the queue. Upstream: PreEnqueue."""
         if pod.pod.spec.resource_claims and self.release.enabled("DynamicResourceAllocation"):
             from kschedx.replay.schedulers.kube.devices.pod_claims import UnusableError, claims_of
 
             try:
                 claims_of(pod.pod, cluster.snapshot)
             except UnusableError as error:
+                # A claim that the snapshot merely lacks does not hold the pod back.
                 if error.cause.outcome > FilterResult.NOT_CHECKED:
                     yield error.cause
 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
         if not self.release.enabled("DynamicResourceAllocation"):
             return SKIP
-        is_backed = cluster.snapshot.all(DEVICE_CLASS.if_loaded) and any(
+        # A pod without claims needs devices too if a DeviceClass provides one of its resources.
+        may_use_device_class = cluster.snapshot.all(DEVICE_CLASS.if_loaded) and any(
             map(is_served, pod.spec_requests)
         )
-        if not (pod.pod.spec.resource_claims or is_backed):
+        if not (pod.pod.spec.resource_claims or may_use_device_class):
             return SKIP  # without loading the code for devices
         from kschedx.replay.schedulers.kube.devices.pod_claims import UnusableError, claims_of
 
@@ -103,7 +112,7 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin, 
             claims = claims_of(pod.pod, cluster.snapshot)
         except UnusableError as error:
             return Prepared(rejects=(error.cause,))
-        if not (claims or is_backed):
+        if not (claims or may_use_device_class):
             return SKIP
         if gates := self.release.unreplayed_device_gates:
             return Prepared(rejects=(NotModelled(f"the feature gate {gates[0]}"),))
@@ -137,30 +146,43 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin, 
         if state is None or not state.wanted:
             return None
         if state.placed and not self.release.since(35, 12):
+            # Older releases fail to score a pod that has both allocated and unallocated claims.
             raise CycleError(
                 f'running Score plugins: plugin "{self.name}" failed with: number of allocations '
                 f"{len(state.wanted)} is smaller than number of claims"
             )
-        requests = (r for claim in state.claims for r in claim.spec.devices.requests)
+        requests = (request for claim in state.claims for request in claim.spec.devices.requests)
         return state if any(request.first_available for request in requests) else None
 
     def score(self, state: PodDevices, node: NodeView) -> int:
-        taken = {
+        """Score a node by the `firstAvailable` subrequests that the pod would get there.
+
+        A request earns 8 points for its first subrequest, 7 for its second, and so on.
+        """
+        served = self._served_requests(state, node)
+        points = 0
+        for claim in state.claims:
+            claim_key = f"{claim.namespace}/{claim.name}"
+            for request in claim.spec.devices.requests:
+                for rank, subrequest in enumerate(request.first_available):
+                    if (claim_key, f"{request.name}/{subrequest.name}") in served:
+                        points += _MAX_ALTERNATIVES - rank
+        return points
+
+    def _served_requests(self, state: PodDevices, node: NodeView) -> set[tuple[str, str]]:
+        """Return (claim key, full request name) for each request that has a device on the node."""
+        _, chosen_per_claim = self._allocator.result(state, node)
+        served = {
             (chosen.request.claim, chosen.request.full_name)
-            for claim in self._allocator.result(state, node)[1]
-            for chosen in claim
+            for chosen_devices in chosen_per_claim
+            for chosen in chosen_devices
         }
-        for placed in state.placed:
-            allocation = placed.claim.status.allocation
-            for device in allocation.devices.results if allocation is not None else ():
-                taken.add((placed.key, device.request))
-        return sum(
-            _MAX_ALTERNATIVES - place
-            for claim in state.claims
-            for request in claim.spec.devices.requests
-            for place, alternative in enumerate(request.first_available)
-            if (f"{claim.namespace}/{claim.name}", f"{request.name}/{alternative.name}") in taken
-        )
+        for allocated in state.placed:
+            allocation = allocated.claim.status.allocation
+            if allocation is not None:
+                for device in allocation.devices.results:
+                    served.add((allocated.key, device.request))
+        return served
 
     def normalize(self, state: PodDevices, scores: Mapping[str, int]) -> Mapping[str, int]:
         return default_normalize(scores, reverse=False)

@@ -1,5 +1,9 @@
 """ImageLocality: prefer nodes that already hold the pod's large images.
 
+A node's score grows with the total size of the pod's images that it has cached. Each size is
+weighted by the fraction of nodes that have the image, so that a rare image does not draw all pods
+to the same few nodes.
+
 Upstream: plugins/imagelocality/image_locality.go (v1.35.4, v1.36.3, v1.37.2), Score;
 backend/cache/cache.go addNodeImageStates.
 Differences: if nodes report different sizes for an image, kschedx uses the size from the first node
@@ -22,6 +26,7 @@ from kschedx.replay.schedulers.kube.plugin import KubePlugin
 MIN_BYTES: Final = 23 * 1024 * 1024
 """A node scores 0 if the pod's images on it total fewer bytes than this."""
 MAX_BYTES_PER_IMAGE: Final = 1000 * 1024 * 1024
+"""A node scores 100 if the pod's images on it average at least this weighted size."""
 
 
 class Images(Record):
@@ -34,15 +39,18 @@ class Images(Record):
     image. An image that the pod uses twice appears twice.
     """
     max_bytes: int
+    """The total weighted size at which a node gets the highest score."""
 
 
 def images_of(pod: Pod) -> tuple[tuple[str, ...], tuple[str, ...]]:
     """Return the images of the pod's containers and the images of its image volumes."""
     spec = pod.spec
-    return (
-        tuple(reported_name(c.image) for c in (*spec.init_containers, *spec.containers)),
-        tuple(reported_name(v.image.reference) for v in spec.volumes if v.image is not None),
+    containers = (*spec.init_containers, *spec.containers)
+    container_images = tuple(reported_name(container.image) for container in containers)
+    volume_images = tuple(
+        reported_name(volume.image.reference) for volume in spec.volumes if volume.image is not None
     )
+    return container_images, volume_images
 
 
 class ImageLocality(KubePlugin, ScorePlugin):
@@ -56,37 +64,55 @@ class ImageLocality(KubePlugin, ScorePlugin):
     def prepare_score(
         self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
     ) -> Images:
-        names, volumes = images_of(pod.pod)
-        count = len(names) + (len(volumes) if self.release.minor >= 37 else 0)
+        container_images, volume_images = images_of(pod.pod)
+        # Image volumes earn points from 1.36 on, but raise the maximum only from 1.37 on.
+        names = container_images
         if self.release.minor >= 36:
-            names += volumes
-        weighed = cluster.cached_for_nodes(_weighed, frozenset(names))
-        return Images(tuple(weighed[n] for n in names if n in weighed), MAX_BYTES_PER_IMAGE * count)
+            names += volume_images
+        image_count = len(container_images)
+        if self.release.minor >= 37:
+            image_count += len(volume_images)
+        by_name = cluster.cached_for_nodes(_locate_images, frozenset(names))
+        cached_images = tuple(by_name[name] for name in names if name in by_name)
+        return Images(cached_images, MAX_BYTES_PER_IMAGE * image_count)
 
     def score(self, state: Images, node: NodeView) -> int:
         if not state.images:
             return 0
-        there = sum(size for size, holders in state.images if node.name in holders)
+        bytes_on_node = sum(size for size, node_names in state.images if node.name in node_names)
         span = state.max_bytes - MIN_BYTES
-        # Without any container, the most is less than the least: upstream divides all the same.
-        clamped = MIN_BYTES if there < MIN_BYTES else min(there, state.max_bytes)
+        # For a pod without containers, `span` is negative. Upstream divides by it all the same.
+        clamped = MIN_BYTES if bytes_on_node < MIN_BYTES else min(bytes_on_node, state.max_bytes)
         return MAX_NODE_SCORE * (clamped - MIN_BYTES) // span
 
 
-def _weighed(cluster: ClusterView, names: frozenset[str]) -> dict[str, tuple[int, frozenset[str]]]:
-    found: dict[str, tuple[int, set[str]]] = {}
-    meant = {short_name(name): name for name in sorted(names)} | {name: name for name in names}
-    sought = frozenset(meant)
-    for node_name in sorted(cluster.grouped(_has_any, sought).get(True, ())):
+def _locate_images(
+    cluster: ClusterView, names: frozenset[str]
+) -> dict[str, tuple[int, frozenset[str]]]:
+    """Return (weighted size, names of the nodes that have it) for each image that some node has."""
+    # A large snapshot may list an image under a shortened digest, so look for both forms.
+    full_names = {short_name(name): name for name in sorted(names)}
+    full_names.update({name: name for name in names})
+    listed_names = frozenset(full_names)
+
+    sizes: dict[str, int] = {}
+    nodes_by_image: dict[str, set[str]] = {}
+    nodes_with_an_image = cluster.grouped(_group_if_has_image, listed_names).get(True, ())
+    for node_name in sorted(nodes_with_an_image):
         for image in cluster.nodes[node_name].node.status.images:
-            for name in sought.intersection(image.names):
-                found.setdefault(meant[name], (image.size_bytes, set()))[1].add(node_name)
-    total = float(len(cluster.nodes))
-    return {
-        name: (int(float(size) * (float(len(nodes)) / total)), frozenset(nodes))
-        for name, (size, nodes) in found.items()
-    }
+            for listed_name in listed_names.intersection(image.names):
+                name = full_names[listed_name]
+                sizes.setdefault(name, image.size_bytes)
+                nodes_by_image.setdefault(name, set()).add(node_name)
+
+    located = {}
+    for name, node_names in nodes_by_image.items():
+        # In floating point, as upstream computes it.
+        fraction_of_nodes = float(len(node_names)) / float(len(cluster.nodes))
+        located[name] = int(float(sizes[name]) * fraction_of_nodes), frozenset(node_names)
+    return located
 
 
-def _has_any(images: frozenset[str], node: NodeView) -> tuple[bool, ...]:
+def _group_if_has_image(images: frozenset[str], node: NodeView) -> tuple[bool, ...]:
+    """Return a node's groups for `ClusterView.grouped`: (True,) if it has one of the images."""
     return () if images.isdisjoint(node.image_names) else (True,)

@@ -1,5 +1,9 @@
 """InterPodAffinity: required and preferred affinity and anti-affinity between pods.
 
+For the "new pod", which is being scheduled, PreFilter counts the pods that match its terms in each
+topology domain, such as a zone. It also counts the running pods that "repel" the new pod, because
+their own required anti-affinity selects it. Filter then looks up the domains of one node.
+
 Upstream: plugins/interpodaffinity/plugin.go, filtering.go, scoring.go (v1.35.4), PreFilter, Filter,
 AddPod, RemovePod, PreScore, Score, NormalizeScore, mergeAffinityTermNamespacesIfNotEmpty,
 getExistingAntiAffinityCounts, getIncomingAffinityAntiAffinityCounts, processExistingPod.
@@ -66,16 +70,17 @@ class IncomingTerm(Record):
         return self.term.topology_key
 
     def matches(self, pod: PodView) -> bool:
-        return (
-            self.namespaces is None or pod.namespace in self.namespaces
-        ) and self.term.selector.matches(pod.labels)
+        in_namespace = self.namespaces is None or pod.namespace in self.namespaces
+        return in_namespace and self.term.selector.matches(pod.labels)
 
     def matching_pods(self, cluster: ClusterView) -> Iterator[tuple[PodView, NodeView]]:
-        names = cluster.namespaces_with_pods if self.namespaces is None else sorted(self.namespaces)
-        for namespace in names:
-            for name, pods in cluster.select(namespace, self.term.selector).items():
+        namespaces = (
+            cluster.namespaces_with_pods if self.namespaces is None else sorted(self.namespaces)
+        )
+        for namespace in namespaces:
+            for node_name, pods in cluster.select(namespace, self.term.selector).items():
                 for pod in pods:
-                    yield pod, cluster.nodes[name]
+                    yield pod, cluster.nodes[node_name]
 
     def where(self) -> str:
         """Describe in words which namespaces the term applies to.
@@ -88,8 +93,8 @@ class IncomingTerm(Record):
             return "any namespace"
         parts = []
         if self.term.namespaces:
-            some = inflect(len(self.term.namespaces), "namespace", "namespaces")
-            parts.append(f"{some} {', '.join(sorted(self.term.namespaces))}")
+            noun = inflect(len(self.term.namespaces), "namespace", "namespaces")
+            parts.append(f"{noun} {', '.join(sorted(self.term.namespaces))}")
         if selector is not NOTHING:
             parts.append(f"namespaces with {selector}")
         return " or ".join(parts) or "no namespace"
@@ -99,22 +104,24 @@ def _incoming_terms(
     terms: Iterable[AffinityTerm], cluster: ClusterView, release: Release
 ) -> tuple[IncomingTerm, ...]:
     """Resolve the namespaces in the pod's terms, so that they can be matched against pods."""
-    return tuple(_incoming(term, cluster, release) for term in terms)
+    return tuple(_resolve_namespaces(term, cluster, release) for term in terms)
 
 
-def _incoming(term: AffinityTerm, cluster: ClusterView, release: Release) -> IncomingTerm:
+def _resolve_namespaces(term: AffinityTerm, cluster: ClusterView, release: Release) -> IncomingTerm:
     selector = term.namespace_selector
     if selector is NOTHING:
         return IncomingTerm(term, term.namespaces)
-    # Faulty releases also ask the selector about a namespace without labels, wherever the pod is:
-    # NotIn and DoesNotExist match that, so they match every namespace.
-    correct = release.since(release.minor, CORRECT_FROM.get(release.minor, 0))
-    if selector.empty or (not correct and selector.matches({})):
+    # Releases without the fix also test the selector against an empty set of labels, whatever the
+    # other pod's namespace is. NotIn and DoesNotExist match that, and so match every namespace.
+    has_fix = release.since(release.minor, CORRECT_FROM.get(release.minor, 0))
+    if selector.empty or (not has_fix and selector.matches({})):
         return IncomingTerm(term, None)
     namespaces = cluster.snapshot.all(Namespace).values()
-    names = {each.name for each in namespaces if selector.matches(each.metadata.labels)}
-    lacks = not cluster.snapshot.read(Namespace)
-    return IncomingTerm(term, term.namespaces | names, lacks)
+    names = {
+        namespace.name for namespace in namespaces if selector.matches(namespace.metadata.labels)
+    }
+    lacks_namespaces = not cluster.snapshot.read(Namespace)
+    return IncomingTerm(term, term.namespaces | names, lacks_namespaces)
 
 
 Pair = tuple[str, str]
@@ -124,18 +131,19 @@ _NO_PAIRS: Final[PairCounts[str]] = PairCounts({}, ())
 
 
 class _AffinityState(Record):
+    """What PreFilter computes for the new pod: its required terms, and match counts by domain."""
+
     pod: PodView
     namespace_labels: Mapping[str, str] | None
     """The labels of the pod's namespace; None if the snapshot has no Namespaces."""
-    near: tuple[IncomingTerm, ...]
-    apart: tuple[IncomingTerm, ...]
-    near_counts: PairCounts[str] = _NO_PAIRS
-    apart_counts: PairCounts[str] = _NO_PAIRS
+    affinity_terms: tuple[IncomingTerm, ...]
+    anti_terms: tuple[IncomingTerm, ...]
+    affinity_counts: PairCounts[str] = _NO_PAIRS
+    """For each topology domain, the running pods that match all of `affinity_terms`."""
+    anti_counts: PairCounts[str] = _NO_PAIRS
+    """For each topology domain, the running pods that match one of `anti_terms`."""
     repelling: PairCounts[str] = _NO_PAIRS
-    """For each topology domain, the number of running pods that repel the new pod.
-
-    A pod repels it if one of that pod's required anti-affinity terms selects it.
-    """
+    """For each topology domain, the running pods whose anti-affinity selects the new pod."""
     perhaps_repelling: frozenset[Pair] = frozenset()
     """Topology domains from which a running pod's anti-affinity may exclude the new pod.
 
@@ -145,93 +153,107 @@ class _AffinityState(Record):
 
     @classmethod
     def of(cls, pod: PodView, cluster: ClusterView, release: Release) -> Self:
-        read = cluster.snapshot.read(Namespace)
-        near = _incoming_terms(pod.affinity.required, cluster, release)
-        apart = _incoming_terms(pod.affinity.required_anti, cluster, release)
-        empty = cls(pod, cluster.namespace_labels(pod.namespace) if read else None, near, apart)
+        has_namespaces = cluster.snapshot.read(Namespace)
+        affinity_terms = _incoming_terms(pod.affinity.required, cluster, release)
+        anti_terms = _incoming_terms(pod.affinity.required_anti, cluster, release)
+        namespace_labels = cluster.namespace_labels(pod.namespace) if has_namespaces else None
+        uncounted = cls(pod, namespace_labels, affinity_terms, anti_terms)
+
         repelling: list[Match[str]] = []
-        perhaps: set[Pair] = set()
+        perhaps_repelling: set[Pair] = set()
         for node, pods in cluster.pods_that_may_repel(pod):
-            repelling += empty._repelling(pods, node)
-            if not read:
-                perhaps.update(empty._perhaps_repelling(pods, node))
+            repelling += uncounted._repelling_matches(pods, node)
+            if not has_namespaces:
+                perhaps_repelling.update(uncounted._perhaps_repelling_domains(pods, node))
+
+        affinity_matches: list[Match[str]] = []
+        if affinity_terms:
+            # A pod must match all terms, so the pods of the first term are the only candidates.
+            for other_pod, node in affinity_terms[0].matching_pods(cluster):
+                affinity_matches += uncounted._affinity_matches((other_pod,), node)
+
+        anti_matches: list[Match[str]] = []
+        for term in anti_terms:
+            for other_pod, node in term.matching_pods(cluster):
+                anti_matches += _match_on(term.term, other_pod, node)
         return replace(
-            empty,
-            near_counts=PairCounts.of(
-                match
-                for pod_there, node in (near[0].matching_pods(cluster) if near else ())
-                for match in empty._near((pod_there,), node)
-            ),
-            apart_counts=PairCounts.of(
-                match
-                for term in apart
-                for pod_there, node in term.matching_pods(cluster)
-                for match in _match_on(term.term, pod_there, node)
-            ),
+            uncounted,
+            affinity_counts=PairCounts.of(affinity_matches),
+            anti_counts=PairCounts.of(anti_matches),
             repelling=PairCounts.of(repelling),
-            perhaps_repelling=frozenset(perhaps),
+            perhaps_repelling=frozenset(perhaps_repelling),
         )
 
     @property
-    def matters(self) -> bool:
+    def can_reject_nodes(self) -> bool:
         """Whether pod affinity or anti-affinity can reject any node for this pod."""
-        return bool(self.near or self.apart or self.repelling.base or self.perhaps_repelling)
+        return bool(
+            self.affinity_terms or self.anti_terms or self.repelling.base or self.perhaps_repelling
+        )
 
     def with_changes(
         self, node: NodeView, added: Sequence[PodView], removed: Sequence[PodView]
     ) -> Self:
-        if not self.near and not self.apart:
-            # Where no pod repels this one, removing pods changes nothing.
+        """Return the state after adding pods to the node and removing pods from it."""
+        if not self.affinity_terms and not self.anti_terms:
+            # Where no pod repels the new pod, removing pods changes nothing.
             changed = (*added, *removed) if self.repelling.any_in(node.labels) else added
-            if not changed or not self._repelling(changed, node):
+            if not changed or not self._repelling_matches(changed, node):
                 return self
-        near = self.near_counts.with_changes(self._near(added, node), self._near(removed, node))
-        apart = self.apart_counts.with_changes(self._apart(added, node), self._apart(removed, node))
-        repelling = self.repelling.with_changes(
-            self._repelling(added, node), self._repelling(removed, node)
+        affinity = self.affinity_counts.with_changes(
+            self._affinity_matches(added, node), self._affinity_matches(removed, node)
         )
-        if near is self.near_counts and apart is self.apart_counts and repelling is self.repelling:
+        anti = self.anti_counts.with_changes(
+            self._anti_matches(added, node), self._anti_matches(removed, node)
+        )
+        repelling = self.repelling.with_changes(
+            self._repelling_matches(added, node), self._repelling_matches(removed, node)
+        )
+        same_own_counts = affinity is self.affinity_counts and anti is self.anti_counts
+        if same_own_counts and repelling is self.repelling:
             return self
-        return replace(self, near_counts=near, apart_counts=apart, repelling=repelling)
+        return replace(self, affinity_counts=affinity, anti_counts=anti, repelling=repelling)
 
-    def _near(self, pods: Iterable[PodView], node: NodeView) -> list[Match[str]]:
+    def _affinity_matches(self, pods: Iterable[PodView], node: NodeView) -> list[Match[str]]:
         """Find the pods in `pods` that match all required affinity terms of the new pod."""
-        return [
-            match
-            for pod in (pods if self.near else ())
-            if all(term.matches(pod) for term in self.near)
-            for term in self.near
-            for match in _match_on(term.term, pod, node)
-        ]
+        if not self.affinity_terms:
+            return []
+        matches: list[Match[str]] = []
+        for pod in pods:
+            if all(term.matches(pod) for term in self.affinity_terms):
+                for term in self.affinity_terms:
+                    matches += _match_on(term.term, pod, node)
+        return matches
 
-    def _apart(self, pods: Iterable[PodView], node: NodeView) -> list[Match[str]]:
+    def _anti_matches(self, pods: Iterable[PodView], node: NodeView) -> list[Match[str]]:
         """Find the pods in `pods` that match a required anti-affinity term of the new pod."""
-        return [
-            match
-            for pod in (pods if self.apart else ())
-            for term in self.apart
-            if term.matches(pod)
-            for match in _match_on(term.term, pod, node)
-        ]
+        if not self.anti_terms:
+            return []
+        matches: list[Match[str]] = []
+        for pod in pods:
+            for term in self.anti_terms:
+                if term.matches(pod):
+                    matches += _match_on(term.term, pod, node)
+        return matches
 
-    def _repelling(self, pods: Iterable[PodView], node: NodeView) -> list[Match[str]]:
+    def _repelling_matches(self, pods: Iterable[PodView], node: NodeView) -> list[Match[str]]:
         """Find the pods in `pods` whose required anti-affinity is known to select the new pod."""
-        return [
-            match
-            for pod in pods
-            if pod.has_required_anti_affinity
-            for term in pod.affinity.required_anti
-            if self._matched_by(term)
-            for match in _match_on(term, pod, node)
-        ]
+        matches: list[Match[str]] = []
+        for pod in pods:
+            if pod.has_required_anti_affinity:
+                for term in pod.affinity.required_anti:
+                    if self._surely_selects_new_pod(term):
+                        matches += _match_on(term, pod, node)
+        return matches
 
-    def _matched_by(self, term: AffinityTerm) -> bool:
+    def _surely_selects_new_pod(self, term: AffinityTerm) -> bool:
         if self.namespace_labels is None and not term.namespace_selector.empty:
-            known = self.pod.namespace in term.namespaces
-            return known and term.selector.matches(self.pod.labels)
+            # Without the namespace's labels, only a term that lists the namespace is certain.
+            lists_namespace = self.pod.namespace in term.namespaces
+            return lists_namespace and term.selector.matches(self.pod.labels)
         return term.matches(self.pod.namespace, self.pod.labels, self.namespace_labels or {})
 
-    def _perhaps_repelling(self, pods: Iterable[PodView], node: NodeView) -> Iterator[Pair]:
+    def _perhaps_repelling_domains(self, pods: Iterable[PodView], node: NodeView) -> Iterator[Pair]:
         """Yield the domains from which the anti-affinity of `pods` may exclude the new pod.
 
         This covers the terms that match the new pod's labels and have a `namespaceSelector`.
@@ -254,17 +276,15 @@ class _AffinityState(Record):
         anti-affinity affects few nodes.
         """
         return (
-            self.may_exclude_any
-            or self.apart_counts.any_in(labels)
-            or self.repelling.any_in(labels)
+            self.may_exclude_any or self.anti_counts.any_in(labels) or self.repelling.any_in(labels)
         )
 
     @property
     def may_exclude_any(self) -> bool:
         """Whether even a node without a conflicting pod in its domains may be rejected."""
-        if self.near or self.perhaps_repelling:
+        if self.affinity_terms or self.perhaps_repelling:
             return True
-        for term in self.apart:  # noqa: SIM110  # called for every node: a generator is slower
+        for term in self.anti_terms:  # noqa: SIM110  # called for every node: a generator is slower
             if term.lacks_namespaces:
                 return True
         return False
@@ -273,63 +293,71 @@ class _AffinityState(Record):
         """Yield the causes that reject a node with these labels.
 
         Three checks run in order: the pod's affinity, its anti-affinity, and the anti-affinity of
-        other pods. Like upstream, this stops at the first check that fails.
+        other pods. Like upstream, this stops at the first check that fails. A check whose result is
+        unknown is reported only if none fails.
         """
         not_checked: list[Cause] = []
-        for check, needed in (
-            (self._not_near, self.near),
-            (self._not_apart, self.apart),
-            (self._anti_affinity_causes, self.repelling.keys or self.perhaps_repelling),
+        for check, is_needed in (
+            (self._affinity_causes, self.affinity_terms),
+            (self._anti_affinity_causes, self.anti_terms),
+            (self._repelling_causes, self.repelling.keys or self.perhaps_repelling),
         ):
-            causes = list(check(labels)) if needed else []
+            causes = list(check(labels)) if is_needed else []
             if causes and causes[0].outcome > FilterResult.NOT_CHECKED:
                 yield from causes
                 return
             not_checked = not_checked or causes
         yield from not_checked
 
-    def _not_near(self, labels: Mapping[str, str]) -> Iterator[Cause]:
-        missing = [term for term in self.near if term.topology_key not in labels]
-        for term in missing:
+    def _affinity_causes(self, labels: Mapping[str, str]) -> Iterator[Cause]:
+        """Yield why a node with these labels does not satisfy the new pod's required affinity."""
+        terms = self.affinity_terms
+        without_label = [term for term in terms if term.topology_key not in labels]
+        for term in without_label:
             yield AffinityLabelMissing(term.topology_key, str(term.term.selector))
-        lonely = [
+        unsatisfied = [
             term
-            for term in self.near
+            for term in terms
             if term.topology_key in labels
-            and self.near_counts.count((term.topology_key, labels[term.topology_key])) <= 0
+            and self.affinity_counts.count((term.topology_key, labels[term.topology_key])) <= 0
         ]
-        if not lonely:
+        if not unsatisfied:
             return
-        if any(term.lacks_namespaces for term in self.near):
-            if not missing:
+        if any(term.lacks_namespaces for term in terms):
+            # A matching pod may run in a namespace that is not known to be selected.
+            if not without_label:
                 yield SnapshotLacks("Namespace", "the namespaceSelector of the pod's affinity")
             return
-        alone = self.near_counts.empty
-        if alone and all(term.matches(self.pod) for term in self.near):
+        no_match_anywhere = self.affinity_counts.empty
+        if no_match_anywhere and all(term.matches(self.pod) for term in terms):
             return  # The first pod of a group that wants to be together can start anywhere.
-        for term in lonely:
+        for term in unsatisfied:
             yield NoPodToBeNear(
                 topology_key=term.topology_key,
                 domain=labels[term.topology_key],
                 selector=str(term.term.selector),
                 where=term.where(),
-                terms=len(self.near),
-                elsewhere=not alone,
+                terms=len(terms),
+                elsewhere=not no_match_anywhere,
             )
 
-    def _not_apart(self, labels: Mapping[str, str]) -> Iterator[Cause]:
-        keys = dict.fromkeys(term.topology_key for term in self.apart)
-        causes = list(conflicts(PodToBeApartFrom, self.apart_counts, keys, labels))
+    def _anti_affinity_causes(self, labels: Mapping[str, str]) -> Iterator[Cause]:
+        """Yield why a node with these labels violates the new pod's required anti-affinity."""
+        keys = dict.fromkeys(term.topology_key for term in self.anti_terms)
+        causes = list(conflicts(PodToBeApartFrom, self.anti_counts, keys, labels))
         yield from causes
-        lacking = any(t.lacks_namespaces and t.topology_key in labels for t in self.apart)
-        if lacking and not causes:
+        is_uncertain = any(
+            term.lacks_namespaces and term.topology_key in labels for term in self.anti_terms
+        )
+        if is_uncertain and not causes:
             yield SnapshotLacks("Namespace", "the namespaceSelector of the pod's anti-affinity")
 
-    def _anti_affinity_causes(self, labels: Mapping[str, str]) -> Iterator[Cause]:
+    def _repelling_causes(self, labels: Mapping[str, str]) -> Iterator[Cause]:
+        """Yield why the anti-affinity of running pods keeps the new pod from such a node."""
         causes = list(conflicts(RepelledByPod, self.repelling, self.repelling.keys, labels))
         yield from causes
-        perhaps = any(labels.get(key) == value for key, value in self.perhaps_repelling)
-        if perhaps and not causes:
+        is_uncertain = any(labels.get(key) == value for key, value in self.perhaps_repelling)
+        if is_uncertain and not causes:
             yield SnapshotLacks("Namespace", "labels that other pods' anti-affinity selects")
 
 
@@ -346,10 +374,13 @@ AffinityScores = Mapping[str, Mapping[str, int]]
 """The summed weights of the matching terms, by topology key and then by domain."""
 
 
-def _weights(
+def _selecting_weights(
     terms: AffinityTerms, pod: PodView, namespace_labels: Mapping[str, str], hard_weight: int
 ) -> Iterator[tuple[str, int]]:
-    """Yield (topology key, weight) for each of `terms` that selects the new pod."""
+    """Yield (topology key, weight) for each of a running pod's `terms` that selects the new pod.
+
+    A required affinity term has the weight `hard_weight`. Anti-affinity weighs negatively.
+    """
     weighted = [(term, hard_weight) for term in terms.required] if hard_weight > 0 else []
     weighted += [(term, term.weight) for term in terms.preferred]
     weighted += [(term, -term.weight) for term in terms.preferred_anti]
@@ -378,12 +409,12 @@ class InterPodAffinity(KubePlugin, FilterPlugin, ScorePlugin):
 
     @classmethod
     def from_args(cls, args: Mapping[str, Any], release: Release) -> Self:
-        read = read_args(InterPodAffinityArgs, cls.name, args)
-        weight = read.hard_pod_affinity_weight
+        parsed = read_args(InterPodAffinityArgs, cls.name, args)
+        weight = parsed.hard_pod_affinity_weight
         if not 0 <= weight <= _MAX_HARD_WEIGHT:
             problem = f"hardPodAffinityWeight: {weight} is not from 0 to {_MAX_HARD_WEIGHT}"
             raise unusable_args(cls.name, problem)
-        return cls(release, weight, read.ignore_preferred_terms_of_existing_pods)
+        return cls(release, weight, parsed.ignore_preferred_terms_of_existing_pods)
 
     def reads(self, pod: PodView) -> Reads:
         return Reads.SPEC
@@ -394,25 +425,29 @@ class InterPodAffinity(KubePlugin, FilterPlugin, ScorePlugin):
     def topology_keys(self, pod: PodView, cluster: ClusterView) -> frozenset[str] | None:
         """Return the topology keys of the required anti-affinity that involves the pod.
 
-        Returns None for required affinity, whose first pod may start anywhere, and for terms that
-        select other pods by the labels of their namespaces.
+        The scheduler's cache uses them to tell which nodes affect each other. Returns None if a
+        node's result may depend on more: with required affinity, whose first pod may start
+        anywhere, and with terms that select other pods by the labels of their namespaces.
         """
         terms = pod.affinity
-        theirs = [term for term, _ in cluster.terms_that_may_repel(pod)]
+        repelling_terms = [term for term, _ in cluster.terms_that_may_repel(pod)]
         # Without terms of its own, the pod skips this filter unless some node repels it.
-        if terms.errors or terms.required or (theirs and not terms.required_anti):
+        if terms.errors or terms.required or (repelling_terms and not terms.required_anti):
             return None
         selectors = (term.namespace_selector for term in terms.required_anti)
         if not all(selector is NOTHING or selector.empty for selector in selectors):
             return None
-        return frozenset(term.topology_key for term in (*terms.required_anti, *theirs))
+        return frozenset(term.topology_key for term in (*terms.required_anti, *repelling_terms))
 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
         if pod.affinity.errors:
-            new, old = map(pod.affinity.error_message, (WORDING, self.release.minor))
-            return Prepared(rejects=(AffinityUnreadable(new, "" if old == new else old),))
+            # Users see the current wording. The scheduler's message has that of its own release.
+            current_text = pod.affinity.error_message(WORDING)
+            release_text = pod.affinity.error_message(self.release.minor)
+            old_text = "" if release_text == current_text else release_text
+            return Prepared(rejects=(AffinityUnreadable(current_text, old_text),))
         state = _AffinityState.of(pod, cluster, self.release)
-        return Prepared(state) if state.matters else SKIP
+        return Prepared(state) if state.can_reject_nodes else SKIP
 
     def filter(self, state: _AffinityState, node: NodeView) -> Iterable[Cause]:
         return state.problems(node.labels) if state.may_exclude(node.labels) else ()
@@ -421,13 +456,15 @@ class InterPodAffinity(KubePlugin, FilterPlugin, ScorePlugin):
         self, state: _AffinityState, cluster: ClusterView
     ) -> Iterable[Sequence[NodeView]]:
         """Return the nodes that may be rejected, grouped by their topology domains."""
-        pod_keys = (term.topology_key for term in (*state.near, *state.apart))
-        keys = tuple(sorted({*pod_keys, *state.repelling.keys, *dict(state.perhaps_repelling)}))
+        pod_keys = (term.topology_key for term in (*state.affinity_terms, *state.anti_terms))
+        uncertain_keys = (key for key, _ in state.perhaps_repelling)
+        keys = tuple(sorted({*pod_keys, *state.repelling.keys, *uncertain_keys}))
         groups = cluster.index.by_labels(keys)
         if state.may_exclude_any or len(keys) > 1:
             return groups.values()
-        pairs = dict.fromkeys((*state.apart_counts.base, *state.repelling.base))
-        return [groups[(domain,)] for _, domain in pairs if (domain,) in groups]
+        # With anti-affinity by one key, only the domains with a conflicting pod can be rejected.
+        conflicting = dict.fromkeys((*state.anti_counts.base, *state.repelling.base))
+        return [groups[(domain,)] for _, domain in conflicting if (domain,) in groups]
 
     def update_state(
         self,
@@ -442,9 +479,9 @@ class InterPodAffinity(KubePlugin, FilterPlugin, ScorePlugin):
         self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
     ) -> AffinityScores | None:
         affinity = pod.pod.spec.affinity
-        sides = (affinity.pod_affinity, affinity.pod_anti_affinity) if affinity else ()
-        prefers = any(side.preferred for side in sides if side is not None)
-        if self.ignore_preferred_terms_of_existing_pods and not prefers:
+        rule_sets = (affinity.pod_affinity, affinity.pod_anti_affinity) if affinity else ()
+        has_preferred_terms = any(rules.preferred for rules in rule_sets if rules is not None)
+        if self.ignore_preferred_terms_of_existing_pods and not has_preferred_terms:
             return None
         if pod.affinity.errors:
             complaint = pod.affinity.error_message(self.release.minor)
@@ -461,25 +498,31 @@ class InterPodAffinity(KubePlugin, FilterPlugin, ScorePlugin):
                 domains = scores.setdefault(key, {})
                 domains[labels[key]] = domains.get(labels[key], 0) + weight
 
+        # The new pod's preferred terms count for each running pod that they select.
         for terms, sign in ((pod.affinity.preferred, 1), (pod.affinity.preferred_anti, -1)):
             for term in _incoming_terms(terms, cluster, self.release):
                 for _, node in term.matching_pods(cluster):
                     add(term.topology_key, node.labels, sign * term.term.weight)
 
+        # The terms of running pods count if they select the new pod.
         namespace_labels = cluster.namespace_labels(pod.namespace)
         hard_weight = self.hard_pod_affinity_weight
-        known: dict[AffinityTerms, tuple[tuple[str, int], ...]] = {}
+        weight_cache: dict[AffinityTerms, tuple[tuple[str, int], ...]] = {}
         for node in cluster.nodes_that_may_score(pod):
-            for theirs in node.scored_affinities:
-                if theirs not in known:
-                    known[theirs] = tuple(_weights(theirs, pod, namespace_labels, hard_weight))
-                for key, weight in known[theirs]:
+            for other_terms in node.scored_affinities:
+                if other_terms not in weight_cache:
+                    weight_cache[other_terms] = tuple(
+                        _selecting_weights(other_terms, pod, namespace_labels, hard_weight)
+                    )
+                for key, weight in weight_cache[other_terms]:
                     add(key, node.labels, weight)
         return scores
 
     def score(self, state: AffinityScores, node: NodeView) -> int:
         return sum(
-            values.get(node.labels[key], 0) for key, values in state.items() if key in node.labels
+            by_domain.get(node.labels[key], 0)
+            for key, by_domain in state.items()
+            if key in node.labels
         )
 
     def normalize(self, state: AffinityScores, scores: Mapping[str, int]) -> Mapping[str, int]:
@@ -488,7 +531,7 @@ class InterPodAffinity(KubePlugin, FilterPlugin, ScorePlugin):
         spread = highest - lowest
         if spread == 0:
             return dict.fromkeys(scores, 0)
-        # With upstream's floating point and truncation.
+        # Upstream computes this in floating point and truncates the result.
         return {
             name: int(float(MAX_NODE_SCORE) * ((score - lowest) / spread))
             for name, score in scores.items()

@@ -1,5 +1,8 @@
 """NodeAffinity: the node must match the pod's nodeSelector and required node affinity.
 
+Among the nodes that match, the plugin scores each by the weights of the preferred terms that it
+satisfies. A scheduler profile can add terms of both kinds to every pod, with `addedAffinity`.
+
 Upstream: plugins/nodeaffinity/node_affinity.go (v1.35.4), PreFilter, Filter, PreScore, Score.
 Differences: none.
 """
@@ -38,12 +41,14 @@ from kschedx.replay.schedulers.kube.plugin import KubePlugin
 from kschedx.replay.schedulers.shared.filters import NODE_NAME, mismatch, nearest_failure
 
 
-def _named_nodes(required: NodeAffinityRules) -> frozenset[str] | None:
+def _named_nodes(affinity: NodeAffinityRules) -> frozenset[str] | None:
     """Return the names of the only nodes that the pod's required node affinity allows.
 
     The names come from `matchFields`. Returns None if any term does not list node names there.
     """
-    terms = required.required.node_selector_terms if required.required is not None else ()
+    terms = affinity.required.node_selector_terms if affinity.required is not None else ()
+    # A node must meet all requirements of one term, so names are intersected within a term and
+    # united across terms.
     union: frozenset[str] | None = None
     for term in terms:
         names: frozenset[str] | None = None
@@ -67,20 +72,20 @@ def _parse_preferred(
 ) -> tuple[_WeightedTerm, ...]:
     """Parse preferred terms, ignoring empty ones and those with weight 0.
 
-    Raises SelectorError for an invalid term.
+    Raises SelectorError for an invalid term, worded as in Kubernetes 1.<minor>.
     """
     weighted = []
-    complaints = []
-    for index, each in enumerate(terms):
-        if not each.weight:
+    errors = []
+    for index, preferred in enumerate(terms):
+        if not preferred.weight:
             continue
-        term = NodeTerm(each.preference)
+        term = NodeTerm(preferred.preference)
         if term.valid:
-            weighted.append(_WeightedTerm(each.weight, term))
+            weighted.append(_WeightedTerm(preferred.weight, term))
         else:
-            complaints += [f"[{index}].{text}" for text in term_errors(each.preference, minor)]
-    if complaints:
-        raise SelectorError(join_errors(complaints))
+            errors += [f"[{index}].{text}" for text in term_errors(preferred.preference, minor)]
+    if errors:
+        raise SelectorError(join_errors(errors))
     return tuple(weighted)
 
 
@@ -96,13 +101,16 @@ class NodeAffinity(KubePlugin, NodeFilter, ScorePlugin):
     A node must match at least one of them.
     """
     added_preferred: tuple[_WeightedTerm, ...] = ()
+    """The preferred terms in the profile's `addedAffinity`, which apply to every pod."""
 
     @classmethod
     def from_args(cls, args: Mapping[str, Any], release: Release) -> Self:
         added = read_args(NodeAffinityArgs, cls.name, args).added_affinity or NodeAffinityRules()
         required = node_terms(added.required) if added.required is not None else None
         for term in required or ():
-            if not term.valid and (term.term.match_expressions or term.term.match_fields):
+            # An empty term matches no node, but is not an error.
+            has_requirements = term.term.match_expressions or term.term.match_fields
+            if has_requirements and not term.valid:
                 raise unusable_args(cls.name, "addedAffinity: a term cannot be parsed")
         try:
             return cls(release, required, _parse_preferred(added.preferred, release.minor))
@@ -114,8 +122,9 @@ class NodeAffinity(KubePlugin, NodeFilter, ScorePlugin):
         if required.terms is None and not required.labels and self.added_required is None:
             return Prepared(required, skip=True)
         rules = pod.pod.spec.node_affinity
+        # If the terms name their nodes, as those of a DaemonSet's pod do, only these are filtered.
         nodes = _named_nodes(rules) if rules is not None else None
-        if nodes is not None and not nodes:
+        if nodes is not None and not nodes:  # each term demands names that exclude each other
             return Prepared(required, rejects=(AffinityTermsConflict(),))
         return Prepared(required, nodes=nodes)
 
@@ -127,12 +136,17 @@ class NodeAffinity(KubePlugin, NodeFilter, ScorePlugin):
             yield from mismatch(state, node)
 
     def deciding_labels(self, state: RequiredNodeAffinity) -> frozenset[str] | None:
-        return replace(state, terms=(*(state.terms or ()), *(self.added_required or ()))).keys
+        """Return the keys of the node labels that `filter` reads; None if it reads node names."""
+        pod_terms = state.terms or ()
+        added_terms = self.added_required or ()
+        return replace(state, terms=(*pod_terms, *added_terms)).keys
 
     def alike_nodes(
         self, state: RequiredNodeAffinity, cluster: ClusterView
     ) -> Iterable[Sequence[NodeView]]:
-        if not (keys := self.deciding_labels(state)):
+        """Group the nodes by the labels that `filter` reads, so that one per group is filtered."""
+        keys = self.deciding_labels(state)
+        if not keys:
             return cluster.index.singly
         return cluster.index.by_labels(tuple(sorted(keys))).values()
 
@@ -145,12 +159,12 @@ class NodeAffinity(KubePlugin, NodeFilter, ScorePlugin):
         """
         rules = pod.pod.spec.node_affinity
         try:
-            of_pod = (
+            pod_terms = (
                 _parse_preferred(rules.preferred, self.release.minor) if rules is not None else ()
             )
         except SelectorError as error:
             raise CycleError(f'running PreScore plugin "{self.name}": {error}') from None
-        return (*self.added_preferred, *of_pod) or None
+        return (*self.added_preferred, *pod_terms) or None
 
     def score(self, state: Sequence[_WeightedTerm], node: NodeView) -> int:
         return sum(weight for weight, term in state if term.matches(node.name, node.labels))

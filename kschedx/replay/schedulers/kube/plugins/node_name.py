@@ -1,5 +1,8 @@
 """NodeName: a pod with spec.nodeName can run only on that node.
 
+`prepare` runs once for the pod, and its state, the node's name, is passed to `filter` for each
+node. `filter` yields the reason why the node rejects the pod, or nothing if the pod fits.
+
 Upstream: plugins/nodename/node_name.go (v1.35.4), Filter; v1.37.2 for PreFilter.
 Differences: none.
 """
@@ -27,8 +30,10 @@ class NodeName(KubePlugin, NodeFilter):
         node_name = pod.pod.spec.node_name
         if not node_name:
             return SKIP
-        narrows = self.release.minor >= self.prefilter_since
-        return Prepared(node_name, nodes=frozenset((node_name,)) if narrows else None)
+        if self.release.minor >= self.prefilter_since:
+            # PreFilter names the only node to check, so the others are never filtered.
+            return Prepared(node_name, nodes=frozenset((node_name,)))
+        return Prepared(node_name)
 
     def filter(self, state: str, node: NodeView) -> Iterator[Cause]:
         if node.name != state:

@@ -1,5 +1,8 @@
 """NodePorts: two pods on a node cannot hold the same host port on overlapping addresses.
 
+`prepare` collects the pod's host ports once, and skips the plugin if there are none. `filter` gets
+them as its `state`, and yields a reason for each port that is already taken on the node.
+
 Upstream: plugins/nodeports/node_ports.go (v1.35.4), PreFilter, Filter; kube-scheduler
 framework/types.go (v0.35.4), HostPortInfo.
 Differences: every conflicting port is reported, together with a pod that uses it. Upstream stops at

@@ -1,5 +1,9 @@
 """NodeResourcesFit: the node must have free capacity for the pod's requests, and a free pod slot.
 
+This is the plugin behind "Insufficient cpu" and "Too many pods". It compares the pod's requests
+with what the pods on the node leave of its allocatable resources; actual usage plays no part. It
+also scores the nodes that fit, by default in favour of the emptiest.
+
 Upstream: plugins/noderesources/fit.go (v1.35.4; v1.33.13, v1.36.3, v1.37.2 for what differs),
 PreFilter, Filter.
 Differences: the feature gate InPlacePodVerticalScalingSchedulerPreemption is not modelled.
@@ -39,7 +43,9 @@ class Requests(Record):
     """A pod's resource requests, without zero amounts and ignored resources."""
 
     amounts: tuple[tuple[str, int], ...]
+    """The requests as (resource name, amount): cpu in millicores, all others in whole units."""
     devices: DeviceResources = NO_DEVICES
+    """The requested resources that DRA devices provide, or may provide, in place of the node."""
 
 
 class NodeResourcesFit(KubePlugin, NodeFilter, ScorePlugin):
@@ -57,12 +63,12 @@ class NodeResourcesFit(KubePlugin, NodeFilter, ScorePlugin):
 
     @classmethod
     def from_args(cls, args: Mapping[str, Any], release: Release) -> Self:
-        read = read_args(NodeResourcesFitArgs, cls.name, args)
+        parsed = read_args(NodeResourcesFitArgs, cls.name, args)
         return cls(
             release,
-            frozenset(read.ignored_resources),
-            frozenset(read.ignored_resource_groups),
-            strategy(cls.name, read.scoring_strategy),
+            frozenset(parsed.ignored_resources),
+            frozenset(parsed.ignored_resource_groups),
+            strategy(cls.name, parsed.scoring_strategy),
         )
 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
@@ -70,13 +76,13 @@ class NodeResourcesFit(KubePlugin, NodeFilter, ScorePlugin):
             container.restartable for container in pod.pod.spec.init_containers
         ):
             return Prepared(rejects=(SidecarsDisabled(),))
-        asked = pod.spec_requests
-        names = [name for name in (CPU, MEMORY, EPHEMERAL_STORAGE) if name in asked]
-        names += sorted(name for name in asked if is_scalar(name) and not self._ignored(name))
-        amounts = tuple((name, asked[name]) for name in names if asked[name] > 0)
+        requests = pod.spec_requests
+        names = [name for name in (CPU, MEMORY, EPHEMERAL_STORAGE) if name in requests]
+        names += sorted(name for name in requests if is_scalar(name) and not self._is_ignored(name))
+        amounts = tuple((name, requests[name]) for name in names if requests[name] > 0)
         return Prepared(Requests(amounts, device_resources(amounts, cluster, self.release)))
 
-    def _ignored(self, resource: str) -> bool:
+    def _is_ignored(self, resource: str) -> bool:
         return is_extended(resource) and (
             resource in self.ignored_resources
             or resource.partition("/")[0] in self.ignored_resource_groups
@@ -84,27 +90,32 @@ class NodeResourcesFit(KubePlugin, NodeFilter, ScorePlugin):
 
     def filter(self, state: Requests, node: NodeView) -> Iterable[Cause]:
         allocatable = node.allocatable
-        used = node.requested
+        requested = node.requested
         causes: list[Cause] = []
-        pods = len(node.pods)
-        if pods + 1 > allocatable.get(PODS, 0):
-            causes.append(TooManyPods(pods, allocatable.get(PODS, 0)))
+        pod_count = len(node.pods)
+        if pod_count + 1 > allocatable.get(PODS, 0):
+            causes.append(TooManyPods(pod_count, allocatable.get(PODS, 0)))
         for name, amount in state.amounts:
             total = allocatable.get(name, 0)
-            taken = used.get(name, 0)
-            free = total - taken
+            used = requested.get(name, 0)
+            free = total - used
             if free < 0 and not self.release.since(38):
                 free = wrap_int64(free)  # until 1.37, sums overflow at 64 bits
-            if amount <= free or (total <= 0 and name in state.devices.backed):
-                continue  # devices behind the resource's name provide it
+            if amount <= free:
+                continue
+            if total <= 0 and name in state.devices.backed:
+                continue  # DRA devices provide it, which the DynamicResources plugin checks
             if total <= 0 and name in state.devices.unknown:
+                # DRA devices may provide it, but the snapshot has no DeviceClasses to tell.
                 causes.append(SnapshotLacks(DEVICE_CLASS.name, f"for resource {name}"))
                 continue
+            # From 1.34 on, preemption is not tried if the request exceeds the whole node.
             preemptible = self.release.minor < 34 or amount <= total
-            causes.append(InsufficientResource(name, amount, taken, total, preemptible))
+            causes.append(InsufficientResource(name, amount, used, total, preemptible))
         return causes
 
     def alike_nodes(self, state: Requests, cluster: ClusterView) -> Iterable[Sequence[NodeView]]:
+        """Group the nodes with equal resources and requests, so that one per group is filtered."""
         return cluster.index.by_load
 
     def prepare_score(

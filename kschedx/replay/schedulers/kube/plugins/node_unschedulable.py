@@ -1,5 +1,8 @@
 """NodeUnschedulable: a cordoned node accepts only pods that tolerate the unschedulable taint.
 
+`kubectl cordon` sets a node's `spec.unschedulable`, which is the field that this plugin reads. It
+is skipped for a pod that tolerates `node.kubernetes.io/unschedulable`, as DaemonSet pods do.
+
 Upstream: plugins/nodeunschedulable/node_unschedulable.go (v1.35.4), Filter.
 Differences: none.
 """
@@ -32,7 +35,9 @@ class NodeUnschedulable(KubePlugin, NodeFilter):
         return (NodeCordoned(),) if node.node.spec.unschedulable else ()
 
     def deciding_labels(self, state: object) -> frozenset[str]:
+        """Return the node labels that `filter` reads: none, since only the cordon matters."""
         return frozenset()
 
     def alike_nodes(self, state: None, cluster: ClusterView) -> Iterable[Sequence[NodeView]]:
+        """Group the nodes with equal taints and cordon, so that one per group is filtered."""
         return cluster.index.by_taints

@@ -1,5 +1,10 @@
 """NodeVolumeLimits: a CSI driver can attach only a certain number of volumes to a node.
 
+This is the plugin behind "node(s) exceed max volume count". For each driver, it adds the volumes
+that the pod would attach to those already on the node, and compares the sum with the limit in the
+node's CSINode. If the snapshot (the objects read from the cluster) lacks something that the count
+needs, the plugin reports a `SnapshotLacks` cause, which means that the result is unknown.
+
 Upstream: plugins/nodevolumelimits/csi.go, utils.go (v1.35.4), PreFilter, Filter.
 Differences: every driver over its limit is reported. If several drivers are not installed, kschedx
 reports the first by name, whereas upstream reports an arbitrary one. If the snapshot has no
@@ -52,7 +57,7 @@ from kschedx.replay.schedulers.kube.csi_migration import (
 from kschedx.replay.schedulers.kube.plugin import KubePlugin
 from kschedx.replay.schedulers.kube.wording import text_of
 
-_IN_NODE_STATUS: Final = "attachable-volumes-csi-"
+_LIMIT_RESOURCE_PREFIX: Final = "attachable-volumes-csi-"
 """Name prefix of the node resources that give a CSI driver's volume limit.
 
 They are used only before Kubernetes 1.32.
@@ -113,17 +118,22 @@ class AttachableVolumes:
         """
         volumes = self._by_pod.get(pod.key)
         if volumes is None:
-            volumes = self._by_pod[pod.key] = tuple(self._look_up(pod.pod))
+            volumes = tuple(self._look_up(pod.pod))
+            self._by_pod[pod.key] = volumes
         return volumes
 
     def _look_up(self, pod: Pod) -> Iterator[PodVolume]:
         for volume in pod.spec.volumes:
             name = claim_name(pod, volume)
-            attached = _inline(volume) if name is None else self._volume_of_claim(pod, volume, name)
-            if attached is not None:
-                yield attached
+            if name is None:
+                result = _look_up_inline(volume)
+            else:
+                result = self._volume_of_claim(pod, volume, name)
+            if result is not None:
+                yield result
 
     def _volume_of_claim(self, pod: Pod, volume: Volume, name: str) -> PodVolume | None:
+        """Look up the volume of the pod's claim `name`; None if no CSI driver attaches it."""
         key = f"{pod.namespace}/{name}"
         if not name:
             return FailingVolume("PersistentVolumeClaim had no name")
@@ -132,19 +142,18 @@ class AttachableVolumes:
             if not self._snapshot.read(PersistentVolumeClaim, pod.namespace):
                 return SnapshotLacks.named("PersistentVolumeClaim", key)
             return ClaimMissing(key)
-        if volume.persistent_volume_claim is None and not is_claim_made_for(claim, pod):
+        is_ephemeral = volume.persistent_volume_claim is None
+        if is_ephemeral and not is_claim_made_for(claim, pod):
             return FailingVolume(text_of(ClaimOfAnotherPod(key, pod.key), self._release))
         bound_to = claim.spec.volume_name
         if bound_to and not self._snapshot.read(PersistentVolume):
             return SnapshotLacks.named("PersistentVolume", bound_to)
         existing = self._snapshot.get(PersistentVolume, bound_to) if bound_to else None
-        return (
-            self._by_class(key, storage_class_name(claim))
-            if existing is None
-            else _persistent(existing)
-        )
+        if existing is None:
+            return self._placeholder_for_claim(key, storage_class_name(claim))
+        return _look_up_persistent(existing)
 
-    def _by_class(self, claim: str, class_name: str) -> PodVolume | None:
+    def _placeholder_for_claim(self, claim_key: str, class_name: str) -> PodVolume | None:
         """Return a placeholder volume for a claim that has no volume yet.
 
         It counts towards the limit of the CSI driver of the claim's StorageClass. Returns None if
@@ -157,13 +166,15 @@ class AttachableVolumes:
         storage_class = self._snapshot.get(StorageClass, class_name)
         if storage_class is None or storage_class.provisioner in NEVER_MIGRATED:
             return None
+        # A class with an in-tree provisioner counts for the CSI driver that replaces it.
         plugin = BY_NAME.get(storage_class.provisioner)
         driver = storage_class.provisioner if plugin is None else plugin.driver
-        # Its handle is not known yet. No other volume has this one.
-        return Attachable((driver, f"claim {claim}"), plugin) if driver else None
+        # The real handle is not known yet, so make up one that no other volume has.
+        return Attachable((driver, f"claim {claim_key}"), plugin) if driver else None
 
 
-def _inline(volume: Volume) -> PodVolume | None:
+def _look_up_inline(volume: Volume) -> PodVolume | None:
+    """Return the CSI form of an in-tree volume in a pod's spec; None for any other volume."""
     plugin = plugin_of(volume)
     if plugin is None:
         return None
@@ -175,12 +186,13 @@ def _inline(volume: Volume) -> PodVolume | None:
         )
 
 
-def _persistent(volume: PersistentVolume) -> Attachable | None:
+def _look_up_persistent(volume: PersistentVolume) -> Attachable | None:
+    """Return a PersistentVolume's driver and handle; None if it counts towards no limit."""
     csi = volume.spec.csi
     plugin = plugin_of(volume.spec)
     if csi is not None:
-        complete = csi.driver and csi.volume_handle
-        return Attachable((csi.driver, csi.volume_handle)) if complete else None
+        is_complete = csi.driver and csi.volume_handle
+        return Attachable((csi.driver, csi.volume_handle)) if is_complete else None
     if plugin is None:
         return None
     try:
@@ -190,8 +202,9 @@ def _persistent(volume: PersistentVolume) -> Attachable | None:
     return Attachable((plugin.driver, handle), plugin) if handle else None
 
 
-@cached_for_last  # `verify` asks for every pod
-def _attachments(snapshot: Snapshot) -> Mapping[str, set[Handle]]:
+@cached_for_last  # the command `verify` needs the result again for every pod
+def _attached_by_node(snapshot: Snapshot) -> Mapping[str, set[Handle]]:
+    """Return the volumes that VolumeAttachments show as attached, by node name."""
     by_node: dict[str, set[Handle]] = defaultdict(set)
     for attachment in snapshot.all(VolumeAttachment).values():
         spec = attachment.spec
@@ -202,6 +215,7 @@ def _attachments(snapshot: Snapshot) -> Mapping[str, set[Handle]]:
         if volume is not None and volume.spec.csi is not None:
             by_node[spec.node_name].add((spec.attacher, volume.spec.csi.volume_handle))
         elif not snapshot.read(PersistentVolume):
+            # The handle is unknown, but the attachment still counts, under a made-up handle.
             by_node[spec.node_name].add((spec.attacher, f"volume {name}"))
     return by_node
 
@@ -211,13 +225,12 @@ def _attachable_anywhere(cluster: ClusterView, volumes: AttachableVolumes) -> fr
 
     Those are the volumes that no pod uses, and the volumes that several nodes can share.
     """
-    in_use = {
-        volume.handle
-        for node in cluster.nodes.values()
-        for pod in node.pods
-        for volume in volumes.of(pod)
-        if isinstance(volume, Attachable)
-    }
+    in_use: set[Handle] = set()
+    for node in cluster.nodes.values():
+        for pod in node.pods:
+            for pod_volume in volumes.of(pod):
+                if isinstance(pod_volume, Attachable):
+                    in_use.add(pod_volume.handle)
     anywhere = set()
     for volume in cluster.snapshot.all(PersistentVolume).values():
         csi = volume.spec.csi
@@ -232,7 +245,9 @@ class Limits(Record):
     """The NodeVolumeLimits filter state for one pod."""
 
     wanted: tuple[PodVolume, ...]
+    """The volumes of the pod that is being scheduled."""
     volumes: AttachableVolumes
+    """Looks up the volumes of the other pods."""
     nodes: Mapping[str, CSINode] | None
     """The CSINodes by name; None if the snapshot does not include them."""
     drivers: Mapping[str, CSIDriver] | None
@@ -272,9 +287,10 @@ class NodeVolumeLimits(KubePlugin, ClaimFilter):
             return SKIP
         attached: Mapping[str, set[Handle]] = {}
         anywhere: frozenset[Handle] | None = frozenset()
+        # From 1.32 on, a volume also counts while it is attached to a node where no pod uses it.
         if self.release.minor >= 32 and snapshot.read(CSINode):
             if snapshot.read(VolumeAttachment):
-                attached = _attachments(snapshot)
+                attached = _attached_by_node(snapshot)
             elif snapshot.read(PersistentVolume):
                 anywhere = _attachable_anywhere(cluster, volumes)
             else:
@@ -291,10 +307,11 @@ class NodeVolumeLimits(KubePlugin, ClaimFilter):
         )
 
     def filter(self, state: Limits, node: NodeView) -> Iterator[Cause]:
-        missing = next((v.claim for v in state.wanted if isinstance(v, ClaimMissing)), None)
         if state.nodes is None:
-            if missing is not None:
-                yield UncountableClaim(missing)
+            # The limits are unknown, but a missing claim rejects the node in any case.
+            missing = [volume for volume in state.wanted if isinstance(volume, ClaimMissing)]
+            if missing:
+                yield UncountableClaim(missing[0].claim)
             else:
                 yield SnapshotLacks("CSINode", f"volume limits of node {node.name}")
             return
@@ -304,28 +321,33 @@ class NodeVolumeLimits(KubePlugin, ClaimFilter):
             if isinstance(volume, ClaimMissing):
                 yield UncountableClaim(volume.claim)
                 return
-            self._add(wanted, volume, csi_node)
+            self._add_to_tally(wanted, volume, csi_node)
         if not wanted.known and not wanted.unknown:
             return
-        absent = list(self._absent_drivers(state, wanted, csi_node))
-        yield from absent
-        limits = self._limits(node, csi_node)
-        if limits and not any(cause.outcome > FilterResult.NOT_CHECKED for cause in absent):
-            yield from self._over_limit(state, wanted, node, csi_node, limits)
+        driver_causes = list(self._missing_driver_causes(state, wanted, csi_node))
+        yield from driver_causes
+        limits = self._limits_by_driver(node, csi_node)
+        # A driver that is surely missing rejects the node before any volume is counted.
+        if limits and not any(cause.outcome > FilterResult.NOT_CHECKED for cause in driver_causes):
+            yield from self._over_limit_causes(state, wanted, node, csi_node, limits)
 
-    def _add(self, tally: Tally, volume: PodVolume, csi_node: CSINode | None) -> None:
+    def _add_to_tally(self, tally: Tally, volume: PodVolume, csi_node: CSINode | None) -> None:
+        """Add a volume to `tally` if it counts on the node with this CSINode.
+
+        Raises CycleError if the volume makes the real filter fail.
+        """
         if isinstance(volume, SnapshotLacks):
             tally.unknown.append(volume)
-        elif isinstance(volume, ClaimMissing) or (
-            volume.plugin is not None and not counts_as_csi(volume.plugin, csi_node, self.release)
-        ):
             return
-        elif isinstance(volume, FailingVolume):
+        if isinstance(volume, ClaimMissing):
+            return
+        if volume.plugin is not None and not counts_as_csi(volume.plugin, csi_node, self.release):
+            return  # an in-tree volume whose plugin has not migrated on this node
+        if isinstance(volume, FailingVolume):
             raise CycleError(f'running "{self.name}" filter plugin: {volume.error}')
-        else:
-            tally.known.add(volume.handle)
+        tally.known.add(volume.handle)
 
-    def _absent_drivers(
+    def _missing_driver_causes(
         self, state: Limits, wanted: Tally, csi_node: CSINode | None
     ) -> Iterator[Cause]:
         """Yield causes for the CSI drivers that the pod needs and the node lacks.
@@ -334,14 +356,16 @@ class NodeVolumeLimits(KubePlugin, ClaimFilter):
         """
         if not self.release.enabled("VolumeLimitScaling"):
             return
-        installed = {d.name for d in csi_node.spec.drivers} if csi_node is not None else set()
-        needed = sorted({driver for driver, _ in wanted.known} - installed)
+        installed: set[str] = set()
+        if csi_node is not None:
+            installed = {node_driver.name for node_driver in csi_node.spec.drivers}
+        not_installed = sorted({driver for driver, _ in wanted.known} - installed)
         if state.drivers is None:
-            for driver in needed:
-                if "/" not in driver:
+            for driver in not_installed:
+                if "/" not in driver:  # a name with a slash cannot be that of a CSIDriver
                     yield SnapshotLacks("CSIDriver", f"whether pods need {driver} on their node")
             return
-        absent = tuple(name for name in needed if self._is_required(state.drivers.get(name)))
+        absent = tuple(name for name in not_installed if self._is_required(state.drivers.get(name)))
         if absent:
             yield DriverNotInstalled(absent)
 
@@ -355,18 +379,21 @@ class NodeVolumeLimits(KubePlugin, ClaimFilter):
             return False
         return self.release.minor <= 35 or bool(driver.spec.prevent_pod_scheduling_if_missing)
 
-    def _limits(self, node: NodeView, csi_node: CSINode | None) -> dict[str, int]:
+    def _limits_by_driver(self, node: NodeView, csi_node: CSINode | None) -> dict[str, int]:
+        """Return how many volumes each CSI driver can attach to the node, by driver name."""
         limits: dict[str, int] = {}
         if self.release.minor <= 31:
             for resource, amount in node.allocatable.items():
-                if resource.startswith(_IN_NODE_STATUS):
-                    limits[resource.removeprefix(_IN_NODE_STATUS)] = amount
-        for driver in csi_node.spec.drivers if csi_node is not None else ():
+                if resource.startswith(_LIMIT_RESOURCE_PREFIX):
+                    limits[resource.removeprefix(_LIMIT_RESOURCE_PREFIX)] = amount
+        if csi_node is None:
+            return limits
+        for driver in csi_node.spec.drivers:
             if driver.allocatable is not None and driver.allocatable.count is not None:
                 limits[driver.name] = driver.allocatable.count
         return limits
 
-    def _over_limit(
+    def _over_limit_causes(
         self,
         state: Limits,
         wanted: Tally,
@@ -374,33 +401,39 @@ class NodeVolumeLimits(KubePlugin, ClaimFilter):
         csi_node: CSINode | None,
         limits: Mapping[str, int],
     ) -> Iterable[Cause]:
+        """Return a cause for each driver whose limit the pod's volumes `wanted` would exceed.
+
+        If no limit is surely exceeded, return what the snapshot lacks to be sure that none is. The
+        result is empty if the pod fits.
+        """
         used = Tally()
         for pod in node.pods:
             for volume in state.volumes.of(pod):
-                self._add(used, volume, csi_node)
+                self._add_to_tally(used, volume, csi_node)
         attached = state.attached.get(node.name, set())
         causes: list[Cause] = []
-        lacks: list[Cause] = list(wanted.unknown)
-        new = wanted.known - used.known
-        for driver in sorted({driver for driver, _ in new if driver in limits}):
-            adding = _count(new, driver)
-            lingering = _count(attached - used.known, driver)
-            present = _count(used.known, driver) + lingering
+        not_checked: list[Cause] = list(wanted.unknown)
+        # A volume that a pod on the node already uses needs no further attachment.
+        to_attach = wanted.known - used.known
+        for driver in sorted({driver for driver, _ in to_attach if driver in limits}):
+            adding = _count_for_driver(to_attach, driver)
+            attached_but_unused = _count_for_driver(attached - used.known, driver)
+            present = _count_for_driver(used.known, driver) + attached_but_unused
             room = limits[driver] - present - adding
             if room < 0:
                 causes.append(
-                    VolumeLimitReached(driver, present, lingering, adding, limits[driver])
+                    VolumeLimitReached(driver, present, attached_but_unused, adding, limits[driver])
                 )
             else:
-                lacks += _could_exceed(room, driver, state, used)
-        return causes or list(dict.fromkeys(lacks))
+                not_checked += _missing_data_causes(room, driver, state, used)
+        return causes or list(dict.fromkeys(not_checked))
 
 
-def _count(handles: Collection[Handle], driver: str) -> int:
+def _count_for_driver(handles: Collection[Handle], driver: str) -> int:
     return sum(name == driver for name, _ in handles)
 
 
-def _could_exceed(room: int, driver: str, state: Limits, used: Tally) -> list[SnapshotLacks]:
+def _missing_data_causes(room: int, driver: str, state: Limits, used: Tally) -> list[SnapshotLacks]:
     """Check whether volumes that the snapshot does not show could exceed a node's volume limit.
 
     If so, return causes that name the missing objects, such as VolumeAttachments. `room` is the
@@ -410,7 +443,7 @@ def _could_exceed(room: int, driver: str, state: Limits, used: Tally) -> list[Sn
         return used.unknown
     if state.anywhere is None:
         return [SnapshotLacks("VolumeAttachment", f"volumes of {driver} that are still attached")]
-    unused = _count(state.anywhere - used.known, driver)
+    unused = _count_for_driver(state.anywhere - used.known, driver)
     if unused + len(used.unknown) <= room:
         return []
     what = f"up to {unused} volumes of {driver} that no pod uses may be attached"

@@ -1,5 +1,8 @@
 """SchedulingGates: a pod with gates is not tried until the last of them is removed.
 
+A controller such as Kueue sets `spec.schedulingGates` to make a pod wait. The plugin's `hold`
+method yields the reason why the pod stays out of the scheduling queue, or nothing if it may enter.
+
 Upstream: plugins/schedulinggates/scheduling_gates.go (v1.35.4), PreEnqueue.
 Differences: none.
 """

@@ -1,5 +1,9 @@
 """TaintToleration: a pod must tolerate the taints of its node.
 
+The filter rejects a node for each NoSchedule or NoExecute taint that the pod does not tolerate. An
+untolerated PreferNoSchedule taint only lowers the node's score. In both steps, `state` holds the
+pod's tolerations.
+
 Upstream: plugins/tainttoleration/taint_toleration.go (v1.35.4), Filter, PreScore, Score.
 Differences: all untolerated taints are reported; upstream stops at the first.
 """
@@ -30,7 +34,8 @@ class TaintToleration(KubePlugin, NodeFilter, ScorePlugin):
     needs_prescore: ClassVar[bool] = True
 
     @property
-    def _comparing(self) -> bool:
+    def _allows_comparisons(self) -> bool:
+        """Whether tolerations can use the operators Lt and Gt, which compare numbers."""
         return self.release.enabled(COMPARISON_GATE)
 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
@@ -38,25 +43,33 @@ class TaintToleration(KubePlugin, NodeFilter, ScorePlugin):
 
     def filter(self, state: tuple[Toleration, ...], node: NodeView) -> Iterable[Cause]:
         taints = node.node.spec.taints
-        return _causes(taints, state, comparing=self._comparing) if taints else ()
+        return _taint_causes(taints, state, comparing=self._allows_comparisons) if taints else ()
 
     def deciding_labels(self, state: object) -> frozenset[str]:
+        """Return the node labels that `filter` reads: none, since only the taints matter."""
         return frozenset()
 
     def alike_nodes(self, state: Any, cluster: ClusterView) -> Iterable[Sequence[NodeView]]:
+        """Group the nodes with equal taints, so that one per group is filtered."""
         return cluster.index.by_taints
 
     def prepare_score(
         self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
     ) -> Sequence[Toleration]:
-        return [t for t in pod.pod.spec.tolerations if t.effect in ("", PREFER_NO_SCHEDULE)]
+        """Return the pod's tolerations that can apply to a PreferNoSchedule taint."""
+        return [
+            toleration
+            for toleration in pod.pod.spec.tolerations
+            if toleration.effect in ("", PREFER_NO_SCHEDULE)  # "" matches every effect
+        ]
 
     def score(self, state: Sequence[Toleration], node: NodeView) -> int:
+        """Count the untolerated PreferNoSchedule taints. `normalize` makes the fewest win."""
         if not node.node.spec.taints:
             return 0
         return sum(
             taint.effect == PREFER_NO_SCHEDULE
-            and not is_tolerated(taint, state, comparing=self._comparing)
+            and not is_tolerated(taint, state, comparing=self._allows_comparisons)
             for taint in node.node.spec.taints
         )
 
@@ -65,15 +78,19 @@ class TaintToleration(KubePlugin, NodeFilter, ScorePlugin):
 
 
 @lru_cache(maxsize=4096)
-def _causes(
+def _taint_causes(
     taints: tuple[Taint, ...], tolerations: tuple[Toleration, ...], *, comparing: bool
 ) -> tuple[Cause, ...]:
     """Return a cause for each untolerated taint.
 
-    The result is cached, because the nodes of a pool have the same taints.
+    The result is cached, because many nodes have the same taints. `comparing` enables the operators
+    Lt and Gt.
     """
-    left = untolerated_taints(taints, tolerations, comparing=comparing)
+    untolerated = untolerated_taints(taints, tolerations, comparing=comparing)
+    if not untolerated:
+        return ()
+    # Where the real scheduler's message names a taint, it is the first one.
+    reported = untolerated[0].key, untolerated[0].value
     return tuple(
-        UntoleratedTaint(taint.key, taint.value, taint.effect, (left[0].key, left[0].value))
-        for taint in left
+        UntoleratedTaint(taint.key, taint.value, taint.effect, reported) for taint in untolerated
     )

@@ -1,5 +1,9 @@
 """VolumeRestrictions: some disks and ReadWriteOncePod claims can be used by only one pod.
 
+An inline disk, such as an EBS volume in the pod's spec, rejects the nodes on which another pod has
+a conflicting mount of it. A ReadWriteOncePod claim that is in use rejects every node. Preemption
+can help in both cases, so `update_state` follows the pods that a dry run removes.
+
 Upstream: plugins/volumerestrictions/volume_restrictions.go (v1.35.4), PreFilter, AddPod, RemovePod,
 Filter.
 Differences: none. A preemption dry run compares claims by name and ignores their namespace, as
@@ -24,6 +28,8 @@ from kschedx.replay.schedulers.shared.filters import disks_in_use, exclusive_dis
 
 
 class _ExclusiveVolumes(Record):
+    """The filter's state for one pod: its volumes that cannot be shared, and who uses them."""
+
     disks: tuple[Volume, ...]
     """The pod's inline disk volumes that can conflict with other pods on the same node."""
     claims: frozenset[str]
@@ -36,7 +42,7 @@ class _ExclusiveVolumes(Record):
     """
     users: Mapping[str, tuple[str, ...]]
     """The pods that use each ReadWriteOncePod claim, by the claim's "namespace/name"."""
-    gone: frozenset[str] = frozenset()
+    removed_pods: frozenset[str] = frozenset()
     """Keys of the pods in `users` that a preemption dry run has removed."""
 
 
@@ -50,9 +56,10 @@ def claim_names(pod: PodView) -> Iterator[str]:
             yield volume.persistent_volume_claim.claim_name
 
 
-def _users(
+def _find_claim_users(
     namespace: str, names: Collection[str], cluster: ClusterView
 ) -> dict[str, tuple[str, ...]]:
+    """Return the sorted keys of the pods that use each named claim, by "namespace/name"."""
     users: dict[str, set[str]] = {name: set() for name in sorted(names)}
     if users:
         for pods in cluster.pods_in_namespace(namespace).values():
@@ -81,14 +88,14 @@ class VolumeRestrictions(KubePlugin, ClaimFilter):
             key = f"{pod.namespace}/{name}"
             claim = cluster.snapshot.get(PersistentVolumeClaim, key)
             if claim is None and not cluster.snapshot.read(PersistentVolumeClaim, pod.namespace):
-                lacks = SnapshotLacks.named("PersistentVolumeClaim", key)
-                return Prepared(rejects=(lacks,))
+                # The claims of this namespace were not read, so the result is unknown.
+                return Prepared(rejects=(SnapshotLacks.named("PersistentVolumeClaim", key),))
             if claim is None:
                 return Prepared(rejects=(ClaimNotFound(key),))
             if READ_WRITE_ONCE_POD in claim.spec.access_modes:
                 exclusive.add(name)
-        users = _users(pod.namespace, exclusive, cluster)
-        # However many pods use it, upstream starts with one use for each claim.
+        users = _find_claim_users(pod.namespace, exclusive, cluster)
+        # However many pods use a claim, upstream starts with one use for each claim.
         uses = sum(bool(pods) for pods in users.values())
         if not disks and not uses:
             return SKIP
@@ -98,12 +105,13 @@ class VolumeRestrictions(KubePlugin, ClaimFilter):
         conflicts = list(disks_in_use(state.disks, node))
         if conflicts or state.uses <= 0:
             return conflicts
-        left = {
-            claim: tuple(key for key in pods if key not in state.gone)
-            for claim, pods in state.users.items()
-        }
-        in_use = [ClaimInUse(claim, pods) for claim, pods in left.items() if pods]
-        return in_use or [ClaimInUse(claim, ()) for claim in left]
+        in_use = []
+        for claim, pod_keys in state.users.items():
+            remaining_users = tuple(key for key in pod_keys if key not in state.removed_pods)
+            if remaining_users:
+                in_use.append(ClaimInUse(claim, remaining_users))
+        # If no known user remains, the use comes from a pod that `update_state` has added.
+        return in_use or [ClaimInUse(claim, ()) for claim in state.users]
 
     def update_state(
         self,
@@ -112,11 +120,15 @@ class VolumeRestrictions(KubePlugin, ClaimFilter):
         added: Sequence[PodView],
         removed: Sequence[PodView],
     ) -> _ExclusiveVolumes:
+        """Return the state after adding pods to the node and removing pods from it."""
         if not state.claims:
             return state
-        more = sum(name in state.claims for pod in added for name in claim_names(pod))
-        fewer = sum(name in state.claims for pod in removed for name in claim_names(pod))
-        if not more and not fewer:
+        added_uses = sum(name in state.claims for pod in added for name in claim_names(pod))
+        removed_uses = sum(name in state.claims for pod in removed for name in claim_names(pod))
+        if not added_uses and not removed_uses:
             return state
-        gone = (state.gone | {pod.key for pod in removed}) - {pod.key for pod in added}
-        return replace(state, uses=state.uses + more - fewer, gone=gone)
+        removed_pods = state.removed_pods | {pod.key for pod in removed}
+        removed_pods -= {pod.key for pod in added}
+        return replace(
+            state, uses=state.uses + added_uses - removed_uses, removed_pods=removed_pods
+        )

@@ -1,5 +1,9 @@
 """VolumeZone: a volume with a zone or region label is used only from nodes with that label.
 
+For example, a pod whose claim is bound to a PersistentVolume with the label
+`topology.kubernetes.io/zone=eu-1a` is rejected by the nodes in other zones. This plugin reads only
+the volume's labels. Its `nodeAffinity` is checked by the VolumeBinding plugin.
+
 Upstream: plugins/volumezone/volume_zone.go (v1.35.4), PreFilter, Filter.
 Differences: all labels that differ are reported, not only the first.
 """
@@ -41,23 +45,28 @@ from kschedx.replay.engine.plugin import SKIP, ClaimFilter, Prepared
 from kschedx.replay.schedulers.kube.plugin import KubePlugin
 
 LABELS = (BETA_ZONE, BETA_REGION, ZONE, REGION)
+"""The keys of the zone and region labels, in their deprecated and their current form."""
 
 
-class _VolumePlace(Record):
+class _VolumeLabel(Record):
+    """One zone or region label of a bound volume."""
+
     claim: str
+    """The "namespace/name" of the claim that is bound to the volume."""
     volume: str
     label: str
     values: tuple[str, ...]
+    """The zones or regions in the label's value. A node must be in one of them."""
 
 
 class VolumePlaces(Record):
     """The zone and region labels of the pod's volumes, or the causes that reject every node."""
 
-    places: tuple[_VolumePlace, ...] = ()
+    places: tuple[_VolumeLabel, ...] = ()
     rejects: tuple[Cause, ...] = ()
 
 
-def _places(claim: str, volume: PersistentVolume) -> Iterator[_VolumePlace]:
+def _topology_labels(claim_key: str, volume: PersistentVolume) -> Iterator[_VolumeLabel]:
     """Yield the volume's zone and region labels.
 
     A label value can list several zones, such as "a__b". A label with an empty entry, such as
@@ -69,7 +78,7 @@ def _places(claim: str, volume: PersistentVolume) -> Iterator[_VolumePlace]:
         if value is not None:
             parts = {part.strip() for part in value.split(ZONE_SEPARATOR)}
             if "" not in parts:
-                yield _VolumePlace(claim, volume.name, label, tuple(sorted(parts)))
+                yield _VolumeLabel(claim_key, volume.name, label, tuple(sorted(parts)))
 
 
 class VolumeZone(KubePlugin, ClaimFilter):
@@ -79,32 +88,41 @@ class VolumeZone(KubePlugin, ClaimFilter):
     has_prefilter: ClassVar[bool] = True
 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
-        places: list[_VolumePlace] = []
+        volume_labels: list[_VolumeLabel] = []
         for volume in pod.pod.spec.volumes:
             if volume.persistent_volume_claim is None:
                 continue
             name = volume.persistent_volume_claim.claim_name
-            found = (
-                _bound_volume(f"{pod.namespace}/{name}", cluster) if name else ClaimWithoutName()
-            )
-            if isinstance(found, Cause):
-                # If the PreFilter is disabled, the filter itself excludes every node.
-                return Prepared(VolumePlaces(rejects=(found,)), rejects=(found,))
-            if found is not None:
-                places.extend(_places(f"{pod.namespace}/{name}", found))
-        return Prepared(VolumePlaces(tuple(places))) if places else SKIP
+            claim_key = f"{pod.namespace}/{name}"
+            result = _bound_volume(claim_key, cluster) if name else ClaimWithoutName()
+            if isinstance(result, Cause):
+                # The cause is also in the state: if a profile disables the PreFilter, `filter`
+                # must reject every node for it.
+                return Prepared(VolumePlaces(rejects=(result,)), rejects=(result,))
+            if result is not None:
+                volume_labels.extend(_topology_labels(claim_key, result))
+        return Prepared(VolumePlaces(tuple(volume_labels))) if volume_labels else SKIP
 
     def filter(self, state: VolumePlaces, node: NodeView) -> Iterable[Cause]:
         labels = node.labels
-        if state.rejects or not any(label in labels for label in LABELS):
+        if state.rejects:
             return state.rejects
+        if not any(label in labels for label in LABELS):
+            return ()  # upstream accepts a node without any zone or region label
         causes = []
-        for place in state.places:
-            current = REPLACEMENT_LABELS.get(place.label, place.label)
-            has = labels.get(place.label, labels.get(current))
-            if has not in place.values:
+        for label_on_volume in state.places:
+            # A volume's deprecated label is compared with the current one if the node lacks it.
+            current_label = REPLACEMENT_LABELS.get(label_on_volume.label, label_on_volume.label)
+            node_value = labels.get(label_on_volume.label, labels.get(current_label))
+            if node_value not in label_on_volume.values:
                 causes.append(
-                    VolumeInOtherZone(place.claim, place.volume, place.label, place.values, has)
+                    VolumeInOtherZone(
+                        label_on_volume.claim,
+                        label_on_volume.volume,
+                        label_on_volume.label,
+                        label_on_volume.values,
+                        node_value,
+                    )
                 )
         return causes
 
@@ -112,7 +130,8 @@ class VolumeZone(KubePlugin, ClaimFilter):
 def _bound_volume(key: str, cluster: ClusterView) -> PersistentVolume | Cause | None:
     """Return the volume that a claim is bound to, or the reason why it has none.
 
-    Returns None for a WaitForFirstConsumer claim that is not bound yet.
+    `key` is the claim's "namespace/name". Returns None for a WaitForFirstConsumer claim that is not
+    bound yet.
     """
     snapshot = cluster.snapshot
     claim = snapshot.get(PersistentVolumeClaim, key)
@@ -124,13 +143,14 @@ def _bound_volume(key: str, cluster: ClusterView) -> PersistentVolume | Cause | 
     if not name:
         if claim.takes_default and not snapshot.read(StorageClass):
             return SnapshotLacks.named("StorageClass", "that is the default")
-        return _why_unbound(key, storage_class_name(claim), cluster)
+        return _unbound_claim_cause(key, storage_class_name(claim), cluster)
     if not snapshot.read(PersistentVolume):
         return SnapshotLacks.named("PersistentVolume", name)
     return snapshot.get(PersistentVolume, name) or VolumeNotFound(key, name)
 
 
-def _why_unbound(key: str, class_name: str, cluster: ClusterView) -> Cause | None:
+def _unbound_claim_cause(key: str, class_name: str, cluster: ClusterView) -> Cause | None:
+    """Return the cause that an unbound claim gives; None if it may wait for its first pod."""
     if not class_name:
         return ClaimWithoutClass(key)
     if not cluster.snapshot.read(StorageClass):

@@ -1,5 +1,9 @@
 """Topology spread constraints, either a pod's own or the profile's defaults.
 
+This module answers which constraints apply to a pod, and which pods and nodes each one counts. A
+pod without `topologySpreadConstraints` is still spread: it gets the default constraints of the
+scheduler's profile, with a selector that is built from its Services and its controller.
+
 Upstream: plugins/podtopologyspread/common.go, plugin.go (v1.35.4), filterTopologySpreadConstraints,
 buildDefaultConstraints, matchNodeInclusionPolicies, systemDefaultConstraints; plugins/helper/
 spread.go, DefaultSelector, GetPodServices.
@@ -37,13 +41,15 @@ from kschedx.model.snapshot.snapshot import Snapshot
 DO_NOT_SCHEDULE: Final = "DoNotSchedule"
 SCHEDULE_ANYWAY: Final = "ScheduleAnyway"
 SYSTEM: Final = "System"
+"""The `defaultingType` that selects the built-in `SYSTEM_DEFAULTS`."""
 LIST: Final = "List"
+"""The `defaultingType` that selects the profile's `defaultConstraints`."""
 SYSTEM_DEFAULTS: Final = (
     TopologySpreadConstraint(max_skew=3, topology_key=HOSTNAME, when_unsatisfiable=SCHEDULE_ANYWAY),
     TopologySpreadConstraint(max_skew=5, topology_key=ZONE, when_unsatisfiable=SCHEDULE_ANYWAY),
 )
 _HONOR: Final = "Honor"
-_OWNERS: Final[Mapping[tuple[str, str], type[Workload]]] = {
+_CONTROLLER_TYPES: Final[Mapping[tuple[str, str], type[Workload]]] = {
     ("v1", "ReplicationController"): ReplicationController,
     ("apps/v1", "ReplicaSet"): ReplicaSet,
     ("apps/v1", "StatefulSet"): StatefulSet,
@@ -81,6 +87,10 @@ class SpreadConstraint(Record):
     def counts(
         self, node: NodeView, tolerations: Sequence[Toleration], required: RequiredNodeAffinity
     ) -> bool:
+        """Return whether the node, and the pods on it, take part in this constraint's counts.
+
+        `tolerations` and `required`, the node affinity, are those of the pod being scheduled.
+        """
         if self.honors_affinity and not required.matches(node):
             return False
         return not (
@@ -92,12 +102,14 @@ class SpreadConstraint(Record):
     def count_matching(self, namespace: str, cluster: ClusterView) -> Mapping[str, int]:
         """Count the namespace's pods that match the selector, by the name of their node.
 
-        Upstream: countPodsMatchSelector.
+        Terminating pods do not count. Upstream: countPodsMatchSelector.
         """
         if self.selector.empty and not self.empty_counts_all:
             return {}
-        found = cluster.select(namespace, self.selector)
-        return {name: sum([not pod.terminating for pod in pods]) for name, pods in found.items()}
+        pods_by_node = cluster.select(namespace, self.selector)
+        return {
+            name: sum([not pod.terminating for pod in pods]) for name, pods in pods_by_node.items()
+        }
 
 
 def has_all_keys(node: NodeView, constraints: Iterable[SpreadConstraint]) -> bool:
@@ -120,36 +132,37 @@ def spread_constraints(
     A pod without any constraints of its own gets the defaults. Raises SelectorError for an invalid
     selector.
     """
-    stated = pod.pod.spec.topology_spread_constraints
+    pod_constraints = pod.pod.spec.topology_spread_constraints
     constraints = [
         _parse_constraint(constraint, pod.labels, release)
-        for constraint in stated or defaults
+        for constraint in pod_constraints or defaults
         if constraint.when_unsatisfiable == action
     ]
-    if constraints and not stated:
+    if constraints and not pod_constraints:
         selector = _default_selector(pod, snapshot)
         if selector.empty:
-            return ()
+            return ()  # without a Service or a controller, the pod has no peers to spread from
         constraints = [replace(constraint, selector=selector) for constraint in constraints]
     keys = list(dict.fromkeys(constraint.topology_key for constraint in constraints))
-    return tuple(
-        replace(
-            each,
-            selector=shared(each.selector),
-            slot=index if release.minor >= 33 else keys.index(each.topology_key),
-        )
-        for index, each in enumerate(constraints)
-    )
+    numbered = []
+    for index, parsed in enumerate(constraints):
+        # Before 1.33, upstream keeps one count per topology key, not one per constraint.
+        slot = index if release.minor >= 33 else keys.index(parsed.topology_key)
+        # Selectors are compared by identity. `shared` makes equal ones usable as cache keys.
+        numbered.append(replace(parsed, selector=shared(parsed.selector), slot=slot))
+    return tuple(numbered)
 
 
 def _parse_constraint(
     constraint: TopologySpreadConstraint, labels: Mapping[str, str], release: Release
 ) -> SpreadConstraint:
+    """Parse a constraint for a pod with these labels. Raises SelectorError."""
     selector = parse(constraint.label_selector)
     if release.enabled("MatchLabelKeysInPodTopologySpread"):
-        pairs = {key: labels[key] for key in constraint.match_label_keys if key in labels}
-        if pairs:
-            selector = from_labels(pairs).combine(selector)
+        # `matchLabelKeys` narrows the selector to the pods with this pod's values of those labels.
+        pod_values = {key: labels[key] for key in constraint.match_label_keys if key in labels}
+        if pod_values:
+            selector = from_labels(pod_values).combine(selector)
     parsed = SpreadConstraint(
         constraint.topology_key,
         constraint.max_skew,
@@ -159,16 +172,20 @@ def _parse_constraint(
     )
     if not release.enabled("NodeInclusionPolicyInPodTopologySpread"):
         return parsed
-    affinity = constraint.node_affinity_policy
-    taints = constraint.node_taints_policy
+    # By default, the node affinity is honored and taints are ignored.
+    affinity_policy = constraint.node_affinity_policy
+    taints_policy = constraint.node_taints_policy
     return replace(
-        parsed, honors_affinity=affinity in (None, _HONOR), honors_taints=taints == _HONOR
+        parsed,
+        honors_affinity=affinity_policy in (None, _HONOR),
+        honors_taints=taints_policy == _HONOR,
     )
 
 
 def _owner_kind(pod: PodView) -> type[Workload] | None:
+    """Return the type of the pod's controller; None if default constraints do not use it."""
     owner = pod.pod.metadata.controller
-    return _OWNERS.get((owner.api_version, owner.kind)) if owner is not None else None
+    return _CONTROLLER_TYPES.get((owner.api_version, owner.kind)) if owner is not None else None
 
 
 def _default_selector(pod: PodView, snapshot: Snapshot) -> Selector:
@@ -176,18 +193,20 @@ def _default_selector(pod: PodView, snapshot: Snapshot) -> Selector:
 
     It is empty if the pod has neither.
     """
-    pairs: dict[str, str] = {}
+    match_labels: dict[str, str] = {}
     for service in services_of(pod, snapshot):
-        pairs |= service.spec.selector
+        match_labels |= service.spec.selector
     owner = pod.pod.metadata.controller
     kind = _owner_kind(pod)
-    pairs |= workload_kind(owner).member_selector(pod.pod)
+    # A LeaderWorkerSet's pods really belong to StatefulSets, which a simulation leaves out. This
+    # adds the selector that such a StatefulSet would have.
+    match_labels |= workload_kind(owner).member_selector(pod.pod)
     if owner is None or kind is None:
-        return from_labels(pairs)
+        return from_labels(match_labels)
     controller = snapshot.get(kind, f"{pod.namespace}/{owner.name}")
     if isinstance(controller, ReplicationController):
-        return from_labels(pairs | controller.spec.selector)
-    return from_labels(pairs).combine(_selector_of(controller))
+        return from_labels(match_labels | controller.spec.selector)
+    return from_labels(match_labels).combine(_selector_of(controller))
 
 
 def _selector_of(controller: Workload | None) -> Selector:
@@ -223,17 +242,20 @@ def invalid_defaults(kind: str, constraints: Sequence[TopologySpreadConstraint])
         return f"defaultingType: {kind!r} is neither {SYSTEM} nor {LIST}"
     if kind == SYSTEM and constraints:
         return f"defaultingType: {SYSTEM} goes with no defaultConstraints"
-    pairs = [(each.topology_key, each.when_unsatisfiable) for each in constraints]
-    for index, each in enumerate(constraints):
-        problem = _invalid_default(each)
-        if not problem and pairs[index] in pairs[:index]:
-            problem = f"repeats {each.topology_key} with {each.when_unsatisfiable}"
+    seen: set[tuple[str, str]] = set()
+    for index, constraint in enumerate(constraints):
+        problem = _default_constraint_error(constraint)
+        key_and_action = constraint.topology_key, constraint.when_unsatisfiable
+        if not problem and key_and_action in seen:
+            problem = f"repeats {constraint.topology_key} with {constraint.when_unsatisfiable}"
         if problem:
             return f"defaultConstraints[{index}]: {problem}"
+        seen.add(key_and_action)
     return ""
 
 
-def _invalid_default(constraint: TopologySpreadConstraint) -> str:
+def _default_constraint_error(constraint: TopologySpreadConstraint) -> str:
+    """Return why the scheduler would reject one of the `defaultConstraints`, or ""."""
     if constraint.max_skew <= 0:
         return f"maxSkew: {constraint.max_skew} is not positive"
     if label_key_error(constraint.topology_key):

@@ -1,5 +1,10 @@
 """PodTopologySpread: matching pods are spread evenly over the domains of a topology key.
 
+A domain is one value of the key, such as one zone. With 3 matching pods in zone a, 1 in zone b and
+a `maxSkew` of 1, a DoNotSchedule constraint rejects the nodes in zone a. The count in the emptiest
+domain is the "global minimum". ScheduleAnyway constraints only lower the scores of fuller domains.
+The counts are kept in a list, in which each constraint has an index, its `slot`.
+
 Upstream: plugins/podtopologyspread/plugin.go, filtering.go, scoring.go (v1.35.4), PreFilter,
 Filter, AddPod, RemovePod, PreScore, Score, NormalizeScore, criticalPaths, TpValueToMatchNum.
 Differences: besides the first violated constraint, all others that are violated in the same way are
@@ -74,12 +79,13 @@ class DomainCounts:
         self.ranking = ranking
         self.domains = len(base) + sum(1 for domain in self._changes if domain not in base)
         """The number of domains, including empty ones."""
-        least = [(self.count(domain), domain) for domain in self._changes]
+        # The emptiest domain is either a changed one, or the first unchanged one in the ranking.
+        candidates = [(self.count(domain), domain) for domain in self._changes]
         for count, domain in ranking:
             if domain not in self._changes:
-                least.append((count, domain))
+                candidates.append((count, domain))
                 break
-        self.minimum, self.minimum_domain = min(least, default=(NO_DOMAIN, ""))
+        self.minimum, self.minimum_domain = min(candidates, default=(NO_DOMAIN, ""))
 
     def count(self, domain: str) -> int:
         return self._base.get(domain, 0) + self._changes.get(domain, 0)
@@ -94,6 +100,7 @@ class SpreadState(Record, dict=True):
 
     pod: PodView
     required: RequiredNodeAffinity
+    """The pod's nodeSelector and required node affinity, which may limit the nodes that count."""
     constraints: tuple[SpreadConstraint, ...]
     counts: tuple[DomainCounts, ...] = ()
     """The number of matching pods in each domain, at each constraint's `slot`."""
@@ -121,8 +128,8 @@ class SpreadState(Record, dict=True):
         matches none.
         """
         namespace = self.pod.namespace
-        signed = ((1, added), (-1, removed))
-        changes = [(sign, p) for sign, pods in signed for p in pods if p.namespace == namespace]
+        changes = [(1, pod) for pod in added if pod.namespace == namespace]
+        changes += [(-1, pod) for pod in removed if pod.namespace == namespace]
         if not changes or not has_all_keys(node, self.constraints):
             return self
         counts = list(self.counts)
@@ -136,47 +143,54 @@ class SpreadState(Record, dict=True):
 
     def problems(self, labels: Mapping[str, str]) -> tuple[Cause, ...]:
         """Return a cause for each constraint that rejects a node with these labels."""
-        domains = tuple([labels.get(each.topology_key) for each in self.constraints])
-        found = self._by_domains.get(domains)
-        if found is None:
-            found = self._by_domains[domains] = tuple(self._problems(labels))
-        return found
+        domains = tuple([labels.get(constraint.topology_key) for constraint in self.constraints])
+        causes = self._causes_by_domains.get(domains)
+        if causes is None:
+            causes = tuple(self._violations(labels))
+            self._causes_by_domains[domains] = causes
+        return causes
 
     @cached_property
-    def _by_domains(self) -> dict[tuple[str | None, ...], tuple[Cause, ...]]:
+    def _causes_by_domains(self) -> dict[tuple[str | None, ...], tuple[Cause, ...]]:
+        """A cache for `problems`. Nodes in the same domains get the same result."""
         return {}
 
-    def _problems(self, labels: Mapping[str, str]) -> Iterator[Cause]:
-        first: FilterResult | None = None
+    def _violations(self, labels: Mapping[str, str]) -> Iterator[Cause]:
+        first_outcome: FilterResult | None = None
         for constraint in self.constraints:
-            cause = self._problem(constraint, self.counts[constraint.slot], labels)
+            cause = self._check_constraint(constraint, self.counts[constraint.slot], labels)
             if cause is None:
                 continue
-            # Upstream stops at the first: further causes must not change its outcome and text.
-            first = cause.outcome if first is None else first
-            if cause.outcome is first:
+            # Upstream stops at the first violation. Further ones are reported only if they are of
+            # the same kind, so that the node's outcome and the scheduler's message stay the same.
+            if first_outcome is None:
+                first_outcome = cause.outcome
+            if cause.outcome is first_outcome:
                 yield cause
 
-    def _problem(
+    def _check_constraint(
         self, constraint: SpreadConstraint, counts: DomainCounts, labels: Mapping[str, str]
     ) -> Cause | None:
+        """Return why one constraint rejects a node with these labels, or None if it does not."""
         domain = labels.get(constraint.topology_key)
         if domain is None:
             return SpreadLabelMissing(constraint.topology_key)
-        enough = counts.domains >= constraint.min_domains
-        minimum = counts.minimum if enough else 0
+        # With fewer domains than `minDomains`, the missing domains count as empty.
+        has_min_domains = counts.domains >= constraint.min_domains
+        minimum = counts.minimum if has_min_domains else 0
         count = counts.count(domain)
-        itself = int(constraint.selector.matches(self.pod.labels))
-        if count + itself - minimum <= constraint.max_skew:
+        # The pod adds to the count only if it matches its own selector.
+        self_match = int(constraint.selector.matches(self.pod.labels))
+        if count + self_match - minimum <= constraint.max_skew:
             return None
         return SkewTooLarge(
             topology_key=constraint.topology_key,
             domain=domain,
             selector=str(constraint.selector),
             count=count,
-            itself=itself,
+            itself=self_match,
             minimum=minimum,
-            minimum_domain=counts.minimum_domain if enough else "",
+            minimum_domain=counts.minimum_domain if has_min_domains else "",
             max_skew=constraint.max_skew,
             domains=counts.domains,
             min_domains=constraint.min_domains,
@@ -195,51 +209,71 @@ def _count_pods(
     A node is skipped if it lacks one of the topology keys, or if `nodeAffinityPolicy` or
     `nodeTaintsPolicy` excludes it.
     """
-    constraints, tolerations, required = rules
-    for_any_pods = tuple(replace(each, selector=NOTHING) for each in constraints)
-    domains, places = cluster.cached_for_nodes(_topology, (for_any_pods, tolerations, required))
-    counts = [dict.fromkeys(each, 0) for each in domains]
+    constraints, tolerations, node_affinity = rules
+    # The domains do not depend on the selectors. Without those, more pods share the cached result.
+    without_selectors = tuple(replace(constraint, selector=NOTHING) for constraint in constraints)
+    domains_by_slot, domains_by_node = cluster.cached_for_nodes(
+        _find_topology, (without_selectors, tolerations, node_affinity)
+    )
+    counts = [dict.fromkeys(domains, 0) for domains in domains_by_slot]
     for index, constraint in enumerate(constraints):
         by_domain = counts[constraint.slot]
-        for name, count in constraint.count_matching(namespace, cluster).items():
-            if (domain := places[name].get(index)) is not None:
+        for node_name, count in constraint.count_matching(namespace, cluster).items():
+            domain = domains_by_node[node_name].get(index)
+            if domain is not None:
                 by_domain[domain] += count
     return tuple(map(DomainCounts, counts))
 
 
-def _topology(
+def _find_topology(
     cluster: ClusterView, rules: _SpreadRules
 ) -> tuple[list[list[str]], Mapping[str, Mapping[int, str]]]:
-    """Return the `_domains`, and for each node those that its pods count in, by constraint."""
-    (constraints, tolerations, required), nodes = rules, cluster.nodes
+    """Return the domains at each `slot`, and the domains in which each node's pods are counted.
 
-    def places_of(name: str) -> Mapping[int, str]:
+    The second result maps a node's name to {index of a constraint: domain}. It leaves out the
+    constraints for which the node does not count, and is computed for each node on first use.
+    """
+    constraints, tolerations, node_affinity = rules
+    nodes = cluster.nodes
+
+    def domains_of_node(name: str) -> Mapping[int, str]:
         node = nodes[name]
-        counting = {  # of the constraints with one slot, the last decides
-            each.slot: index
-            for index, each in enumerate(constraints if has_all_keys(node, constraints) else ())
-            if each.counts(node, tolerations, required)
+        if not has_all_keys(node, constraints):
+            return {}
+        # If several constraints share a slot, only the last one counts the node's pods.
+        index_by_slot = {}
+        for index, constraint in enumerate(constraints):
+            if constraint.counts(node, tolerations, node_affinity):
+                index_by_slot[constraint.slot] = index
+        return {
+            index: node.labels[constraints[index].topology_key] for index in index_by_slot.values()
         }
-        return {index: node.labels[constraints[index].topology_key] for index in counting.values()}
 
-    return _domains(cluster, rules), LazyDict(places_of)
+    return _list_domains(cluster, rules), LazyDict(domains_of_node)
 
 
-def _domains(cluster: ClusterView, rules: _SpreadRules) -> list[list[str]]:
-    """Return the domains that count for a pod's constraints, at each constraint's `slot`."""
-    constraints, tolerations, required = rules
-    found: list[list[str]] = [[] for _ in {each.slot for each in constraints}]
+def _list_domains(cluster: ClusterView, rules: _SpreadRules) -> list[list[str]]:
+    """Return the domains that count for a pod's constraints, at each constraint's `slot`.
+
+    A domain may be listed more than once.
+    """
+    constraints, tolerations, node_affinity = rules
+    slots = {constraint.slot for constraint in constraints}
+    domains: list[list[str]] = [[] for _ in slots]
     nodes: Iterable[NodeView]
-    if required.keys is None:
+    if node_affinity.keys is None:  # the affinity depends on node names
         nodes = cluster.nodes.values()
     else:
-        keys = required.keys.union(each.topology_key for each in constraints)
+        # One node stands for all that have the same taints and the same values of these labels.
+        keys = node_affinity.keys.union(constraint.topology_key for constraint in constraints)
         nodes = (example for example, _ in cluster.group_alike_nodes(keys))
     for node in nodes:
-        for each in constraints if has_all_keys(node, constraints) else ():
-            if each.counts(node, tolerations, required):
-                found[each.slot].append(node.labels[each.topology_key])
-    return found
+        if not has_all_keys(node, constraints):
+            continue
+        for constraint in constraints:
+            if constraint.counts(node, tolerations, node_affinity):
+                domains[constraint.slot].append(node.labels[constraint.topology_key])
+    return domains
 
 
 class SpreadScores(Record):
@@ -269,13 +303,19 @@ class SpreadScores(Record):
 
         With `all_keys`, only nodes that have all topology keys are counted and scored.
         """
-        counts: list[dict[str, int]] = [{} for _ in {each.slot for each in constraints}]
+        slots = {constraint.slot for constraint in constraints}
+        counts: list[dict[str, int]] = [{} for _ in slots]
         scored = [node for node in nodes if not all_keys or has_all_keys(node, constraints)]
-        sizes = _add_domains(constraints, scored, counts)
-        required = RequiredNodeAffinity.of(pod.pod)
-        distinct = {each.selector: each for each in constraints}  # the defaults share one selector
-        found = {key: each.count_matching(pod.namespace, cluster) for key, each in distinct.items()}
-        matching = tuple(found[each.selector] for each in constraints)
+        domain_counts = _add_domains(constraints, scored, counts)
+        node_affinity = RequiredNodeAffinity.of(pod.pod)
+
+        # Count only once for each selector, since the default constraints share one.
+        one_per_selector = {constraint.selector: constraint for constraint in constraints}
+        counts_by_selector = {
+            selector: constraint.count_matching(pod.namespace, cluster)
+            for selector, constraint in one_per_selector.items()
+        }
+        matching = tuple(counts_by_selector[constraint.selector] for constraint in constraints)
         for constraint, by_node in zip(constraints, matching, strict=True):
             domains = counts[constraint.slot]
             for name, count in by_node.items():
@@ -284,16 +324,14 @@ class SpreadScores(Record):
                     continue
                 domain = node.labels.get(constraint.topology_key, "")
                 if domain in domains and constraint.counts(
-                    node, pod.pod.spec.tolerations, required
+                    node, pod.pod.spec.tolerations, node_affinity
                 ):
                     domains[domain] += count
-        return cls(
-            constraints,
-            tuple(counts),
-            tuple(math.log(size + 2) for size in sizes),
-            frozenset(node.name for node in nodes) - {node.name for node in scored},
-            matching,
-        )
+
+        # The formula is upstream's topologyNormalizingWeight.
+        weights = tuple(math.log(size + 2) for size in domain_counts)
+        ignored = frozenset(node.name for node in nodes) - {node.name for node in scored}
+        return cls(constraints, tuple(counts), weights, ignored, matching)
 
 
 def _add_domains(
@@ -309,6 +347,7 @@ def _add_domains(
     for node in scored:
         for index, constraint in enumerate(constraints):
             if constraint.topology_key == HOSTNAME:
+                # Each node is its own domain. Its pods are counted in `SpreadScores.matching`.
                 sizes[index] += 1
                 continue
             domains = counts[constraint.slot]
@@ -336,15 +375,18 @@ class PodTopologySpread(KubePlugin, FilterPlugin, ScorePlugin):
     has_prescore: ClassVar[bool] = True
     needs_prescore: ClassVar[bool] = True
     defaults: tuple[TopologySpreadConstraint, ...] = SYSTEM_DEFAULTS
+    """The constraints for a pod that has none of its own."""
 
     @classmethod
     def from_args(cls, args: Mapping[str, Any], release: Release) -> Self:
-        read = read_args(PodTopologySpreadArgs, cls.name, args)
-        kind = read.defaulting_type or SYSTEM
-        problem = invalid_defaults(kind, read.default_constraints)
+        parsed = read_args(PodTopologySpreadArgs, cls.name, args)
+        defaulting_type = parsed.defaulting_type or SYSTEM
+        problem = invalid_defaults(defaulting_type, parsed.default_constraints)
         if problem:
             raise unusable_args(cls.name, problem)
-        return cls(release, SYSTEM_DEFAULTS if kind == SYSTEM else read.default_constraints)
+        return cls(
+            release, SYSTEM_DEFAULTS if defaulting_type == SYSTEM else parsed.default_constraints
+        )
 
     def reads(self, pod: PodView) -> Reads:
         return Reads.SPEC
@@ -353,33 +395,41 @@ class PodTopologySpread(KubePlugin, FilterPlugin, ScorePlugin):
         return bool(pod.pod.spec.topology_spread_constraints) or self._rejects_by_default
 
     def topology_keys(self, pod: PodView, cluster: ClusterView) -> frozenset[str] | None:
+        """Return None if a DoNotSchedule constraint applies, otherwise an empty set.
+
+        None tells the scheduler's cache that a pod on any node can change the result of any other
+        node, because it can change the global minimum.
+        """
         constraints = pod.pod.spec.topology_spread_constraints or self.defaults
-        is_hard = any(each.when_unsatisfiable == DO_NOT_SCHEDULE for each in constraints)
+        is_hard = any(
+            constraint.when_unsatisfiable == DO_NOT_SCHEDULE for constraint in constraints
+        )
         return None if is_hard else frozenset()
 
     @property
     def _rejects_by_default(self) -> bool:
-        return any(each.when_unsatisfiable == DO_NOT_SCHEDULE for each in self.defaults)
+        """Whether one of the default constraints is DoNotSchedule."""
+        return any(default.when_unsatisfiable == DO_NOT_SCHEDULE for default in self.defaults)
 
     def _constraints(
-        self, pod: PodView, cluster: ClusterView, action: str, failure: str
+        self, pod: PodView, cluster: ClusterView, action: str, error_prefix: str
     ) -> tuple[SpreadConstraint, ...]:
         """Return the pod's spread constraints whose whenUnsatisfiable equals `action`.
 
-        Raises CycleError for an invalid selector, with a message that starts with `failure`.
+        Raises CycleError for an invalid selector, with a message that starts with `error_prefix`.
         """
         try:
             return spread_constraints(pod, self.defaults, action, cluster.snapshot, self.release)
         except SelectorError as error:
             text = error.message(self.release.minor)
-            raise CycleError(f"{failure} topology spread constraints: {text}") from None
+            raise CycleError(f"{error_prefix} topology spread constraints: {text}") from None
 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
         if not pod.pod.spec.topology_spread_constraints and self._rejects_by_default:
-            unread = unread_kind(pod, cluster.snapshot)
-            if unread:
-                what = "the selector of the default spread constraints"
-                return Prepared(rejects=(SnapshotLacks(unread, what),))
+            missing_kind = unread_kind(pod, cluster.snapshot)
+            if missing_kind:
+                needed_for = "the selector of the default spread constraints"
+                return Prepared(rejects=(SnapshotLacks(missing_kind, needed_for),))
         constraints = self._constraints(
             pod,
             cluster,
@@ -395,10 +445,14 @@ class PodTopologySpread(KubePlugin, FilterPlugin, ScorePlugin):
         return state.problems(node.labels)
 
     def state_key(self, state: SpreadState) -> Hashable:
-        counts = tuple(each.ranking for each in state.counts)
-        itself = tuple(each.selector.matches(state.pod.labels) for each in state.constraints)
-        pod = state.pod.namespace, state.pod.pod.spec.tolerations, itself
-        return pod, state.required, state.constraints, counts
+        """Return a key for a state from `prepare`. Equal keys mean equal filter results."""
+        counts = tuple(domain_counts.ranking for domain_counts in state.counts)
+        # The pod's labels matter only through whether it matches its own selectors.
+        self_matches = tuple(
+            constraint.selector.matches(state.pod.labels) for constraint in state.constraints
+        )
+        pod_part = state.pod.namespace, state.pod.pod.spec.tolerations, self_matches
+        return pod_part, state.required, state.constraints, counts
 
     def alike_nodes(self, state: SpreadState, cluster: ClusterView) -> Iterable[Sequence[NodeView]]:
         return cluster.index.by_labels(state.keys).values()
@@ -442,6 +496,7 @@ class PodTopologySpread(KubePlugin, FilterPlugin, ScorePlugin):
                 count = state.matching[index].get(node.name, 0)
             else:
                 count = state.counts[constraint.slot][domain]
+            # Adding `maxSkew` makes differences in the count matter less for a lenient constraint.
             score += count * state.weights[index] + float(constraint.max_skew - 1)
         return _go_round(score)
 
@@ -452,9 +507,10 @@ class PodTopologySpread(KubePlugin, FilterPlugin, ScorePlugin):
         highest = max([0, *counted])
         if highest == 0:
             return {name: 0 if name in state.ignored else MAX_NODE_SCORE for name in scores}
-        return {
-            name: 0
-            if name in state.ignored
-            else MAX_NODE_SCORE * (highest + lowest - score) // highest
-            for name, score in scores.items()
-        }
+        normalized = {}
+        for name, score in scores.items():
+            if name in state.ignored:
+                normalized[name] = 0
+            else:
+                normalized[name] = MAX_NODE_SCORE * (highest + lowest - score) // highest
+        return normalized

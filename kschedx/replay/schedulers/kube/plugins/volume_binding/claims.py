@@ -1,4 +1,9 @@
-"""Whether a node can access the volumes of bound claims, and which ones waiting claims get there.
+"""Checks whether a pod's PersistentVolumeClaims can have their volumes on a given node.
+
+A bound claim already has its volume, and the node must satisfy that volume's node affinity
+(`BoundClaims`). A "waiting" claim, whose StorageClass is WaitForFirstConsumer, needs an existing
+volume that the node can use, or a new one that can be provisioned for it (`choose_volumes`). A
+`SnapshotLacks` cause means that the result is unknown, because a kind of object was not read.
 
 Upstream: plugins/volumebinding/binder.go (v1.35.4), checkBoundClaims, tryTranslatePVToCSI,
 FindPodVolumes, findMatchingVolumes, checkVolumeProvisions, hasEnoughCapacity;
@@ -60,7 +65,7 @@ from kschedx.replay.schedulers.kube.csi_migration import (
     plugin_of,
 )
 
-_BIND_COMPLETED: Final = "pv.kubernetes.io/bind-completed"
+_BIND_COMPLETED_ANNOTATION: Final = "pv.kubernetes.io/bind-completed"
 
 Terms = tuple[NodeTerm, ...] | None
 """A volume's node affinity terms, of which a node must match one; None matches all nodes."""
@@ -71,6 +76,7 @@ class BoundVolume(Record):
 
     terms: Terms
     plugin: InTreePlugin | None = None
+    """The in-tree volume plugin that a CSI driver may replace; None for other volumes."""
     migrated_terms: Terms = None
     """The node affinity that applies on nodes where the in-tree plugin has migrated to CSI."""
     error: str = ""
@@ -83,7 +89,7 @@ class BoundVolume(Record):
         if plugin is None:
             return cls(terms)
         try:
-            handle_of(volume.spec, volume.labels)
+            handle_of(volume.spec, volume.labels)  # only to find out whether translation fails
         except TranslationError as error:
             return cls(terms, plugin, error=f"could not translate pv: {error}")
         return cls(terms, plugin, parse_terms(driver_affinity(volume, plugin)))
@@ -113,7 +119,7 @@ class BoundClaim(Record):
 
 def is_bound(claim: PersistentVolumeClaim) -> bool:
     """Return whether the claim's binding to a volume is complete. Upstream: isPVCFullyBound."""
-    return bool(claim.spec.volume_name) and _BIND_COMPLETED in claim.metadata.annotations
+    return bool(claim.spec.volume_name) and _BIND_COMPLETED_ANNOTATION in claim.metadata.annotations
 
 
 class BoundClaims(Record):
@@ -130,29 +136,37 @@ class BoundClaims(Record):
         After the first failing claim, only claims that fail in the same way are reported. Raises
         TranslationError if upstream would fail to translate an in-tree volume to CSI.
         """
-        first: type[Cause] | None = None
+        first_failure: type[Cause] | None = None
         for claim in self.claims:
-            cause = self._problem(claim, node, may_fail=first is None)
+            # Upstream stops at the first rejection, so it never meets a later claim's error.
+            cause = self._problem(claim, node, may_raise=first_failure is None)
             if cause is None:
                 continue
             if cause.outcome is not FilterResult.NOT_CHECKED:
-                first = first or type(cause)
-                if type(cause) is not first:
+                first_failure = first_failure or type(cause)
+                if type(cause) is not first_failure:
                     continue
             yield cause
 
-    def _problem(self, claim: BoundClaim, node: NodeView, *, may_fail: bool) -> Cause | None:
+    def _problem(self, claim: BoundClaim, node: NodeView, *, may_raise: bool) -> Cause | None:
+        """Return why the node cannot use the claim's volume, or None if it can.
+
+        If the volume cannot be translated to CSI, raise TranslationError if `may_raise` is true,
+        and otherwise return None.
+        """
         volume = claim.volume
         if volume is None:
             return BoundVolumeMissing(claim.key, claim.volume_name)
         if isinstance(volume, SnapshotLacks):
             return volume
-        migrated = self._migrated(volume, node)
+        migrated = self._is_migrated(volume, node)
         if migrated is None:
-            what = f"whether the plugin of {claim.volume_name} has migrated on node {node.name}"
-            return SnapshotLacks("CSINode", what)
+            needed_for = (
+                f"whether the plugin of {claim.volume_name} has migrated on node {node.name}"
+            )
+            return SnapshotLacks("CSINode", needed_for)
         if migrated and volume.error:
-            if may_fail:
+            if may_raise:
                 raise TranslationError(volume.error)
             return None
         terms = volume.migrated_terms if migrated else volume.terms
@@ -160,7 +174,7 @@ class BoundClaims(Record):
             return None
         return VolumeOutOfReach.from_node(claim.key, claim.volume_name, terms, node.labels)
 
-    def _migrated(self, volume: BoundVolume, node: NodeView) -> bool | None:
+    def _is_migrated(self, volume: BoundVolume, node: NodeView) -> bool | None:
         """Return whether the volume's in-tree plugin has migrated to CSI on the node.
 
         Only a CSINode shows this. If the snapshot has no CSINodes, return None for "unknown". As an
@@ -171,11 +185,11 @@ class BoundClaims(Record):
             return False
         if self.nodes is not None:
             return migrated_on(volume.plugin, self.nodes.get(node.name), self.release)
-        is_reached = satisfies_volume_affinity(volume.terms, node.labels)
-        relevant = volume.error or is_reached is not satisfies_volume_affinity(
-            volume.migrated_terms, node.labels
-        )
-        return None if relevant else False
+        if volume.error:
+            return None
+        usable_in_tree = satisfies_volume_affinity(volume.terms, node.labels)
+        usable_migrated = satisfies_volume_affinity(volume.migrated_terms, node.labels)
+        return False if usable_in_tree == usable_migrated else None
 
 
 class StorageCapacity(Record):
@@ -184,6 +198,7 @@ class StorageCapacity(Record):
     name: str
     """The key of the CSIStorageCapacity, "namespace/name"."""
     selector: Selector
+    """Selects the nodes that can access the storage, by their labels."""
     largest_bytes: int
     """The size of the largest single volume that can be provisioned."""
     total_bytes: int
@@ -203,9 +218,11 @@ class Provisioning(Record):
 
     @property
     def possible(self) -> bool:
+        """Whether the class has a provisioner, and so can create new volumes at all."""
         return self.storage_class.provisioner not in ("", NO_PROVISIONER)
 
     def allows(self, labels: Mapping[str, str]) -> bool:
+        """Return whether the class's allowedTopologies include a node with these labels."""
         return self.topologies is None or any(
             all(requirement.matches(labels) for requirement in term) for term in self.topologies
         )
@@ -214,7 +231,8 @@ class Provisioning(Record):
         """Return the capacities that a node with these labels can access, sorted by name."""
         if self.capacities is None:
             return []
-        return [c for c in self.capacities.candidates(labels) if c.selector.matches(labels)]
+        candidates = self.capacities.candidates(labels)
+        return [capacity for capacity in candidates if capacity.selector.matches(labels)]
 
 
 class _Provisioners:
@@ -230,32 +248,40 @@ class _Provisioners:
 
     def provisioning(self, storage_class: StorageClass) -> Provisioning:
         terms = storage_class.allowed_topologies
-        capacities = sorted(self._capacities[storage_class.name], key=lambda each: each.name)
-        return Provisioning(
-            storage_class,
-            tuple(_topologies(terms)) if terms else None,
-            self._tracks_capacity(storage_class.provisioner),
-            LabelIndex((capacity, required_label_of(capacity.selector)) for capacity in capacities)
-            if self._snapshot.read(CSIStorageCapacity)
-            else None,
+        topologies = tuple(_parse_topologies(terms)) if terms else None
+        tracks_capacity = self._tracks_capacity(storage_class.provisioner)
+        capacities = sorted(
+            self._capacities[storage_class.name], key=lambda capacity: capacity.name
         )
+        index: LabelIndex[StorageCapacity] | None = None
+        if self._snapshot.read(CSIStorageCapacity):
+            index = LabelIndex(
+                (capacity, required_label_of(capacity.selector)) for capacity in capacities
+            )
+        return Provisioning(storage_class, topologies, tracks_capacity, index)
 
     def _tracks_capacity(self, provisioner: str) -> bool | None:
-        # A CSIDriver has the name of a host. A provisioner with a slash is of another kind.
+        """Return the `storageCapacity` setting of the provisioner's CSIDriver; None if unknown."""
+        # A CSIDriver is named like a DNS host. A provisioner with a slash, such as
+        # "rancher.io/local-path", cannot have one, even if the CSIDrivers were not read.
         if not self._snapshot.read(CSIDriver) and "/" not in provisioner:
             return None
         driver = self._snapshot.get(CSIDriver, provisioner)
         return driver is not None and bool(driver.spec.storage_capacity)
 
 
-def _topologies(terms: tuple[TopologySelectorTerm, ...]) -> Iterator[tuple[Requirement, ...]]:
+def _parse_topologies(terms: tuple[TopologySelectorTerm, ...]) -> Iterator[tuple[Requirement, ...]]:
+    """Parse allowedTopologies. Empty and invalid terms match no node, and are left out."""
     for term in terms:
         try:
-            parsed = tuple(Requirement(e.key, IN, e.values) for e in term.match_label_expressions)
+            requirements = tuple(
+                Requirement(expression.key, IN, expression.values)
+                for expression in term.match_label_expressions
+            )
         except SelectorError:
             continue
-        if parsed:
-            yield parsed
+        if requirements:
+            yield requirements
 
 
 def _parse_capacity(stored: CSIStorageCapacity) -> StorageCapacity | None:
@@ -285,7 +311,7 @@ class WaitingClaim(Record):
     sized: bool
     """Whether the claim requests a size at all."""
     selected_node: str | None
-    """The node for which a volume is already being provisioned."""
+    """The node for which a volume is already being provisioned; None if there is none yet."""
     matches: Matches | None
     """The existing volumes that match the claim; None if the snapshot has no PersistentVolumes."""
     provisioning: Provisioning
@@ -298,7 +324,9 @@ class ChosenVolumes:
     """The existing and new volumes that a pod's unbound claims would get on one node."""
 
     static: list[tuple[WaitingClaim, StaticVolume]] = field(default_factory=list)
+    """The claims that bind to an existing volume, each with that volume."""
     provisioned: list[tuple[WaitingClaim, StorageCapacity | None]] = field(default_factory=list)
+    """The claims that get a new volume, each with the capacity it uses (None if not tracked)."""
 
 
 def waiting_claims(
@@ -307,16 +335,16 @@ def waiting_claims(
     """Yield the WaitForFirstConsumer claims, each with the volumes that it could get."""
     if not claims:
         return
-    read = snapshot.read(PersistentVolume)
-    finder = MatchFinder(snapshot.all(PersistentVolume).values(), minor) if read else None
+    has_volumes = snapshot.read(PersistentVolume)
+    finder = MatchFinder(snapshot.all(PersistentVolume).values(), minor) if has_volumes else None
     provisioners = _Provisioners(snapshot)
     for claim, storage_class in claims:
         matches: Matches | None = None
         error = ""
         try:
             matches = finder.matches(claim) if finder is not None else None
-        except SelectorError as refused:
-            error = str(refused)
+        except SelectorError as selector_error:
+            error = str(selector_error)
         requests = claim.spec.resources.requests
         yield WaitingClaim(
             key=f"{claim.namespace}/{claim.name}",
@@ -340,28 +368,33 @@ def choose_volumes(
     SelectorError if a claim has an invalid selector.
     """
     chosen = ChosenVolumes()
-    elsewhere: list[Cause] = [
+    # Once provisioning has begun for a node, the claim ties the pod to that node.
+    other_node_causes: list[Cause] = [
         ProvisionedElsewhere(claim.key, claim.selected_node)
         for claim in claims
         if claim.selected_node is not None and claim.selected_node != node.name
     ]
-    if elsewhere:
-        return elsewhere, chosen
+    if other_node_causes:
+        return other_node_causes, chosen
     to_provision = [claim for claim in claims if claim.selected_node is not None]
     to_match = [claim for claim in claims if claim.selected_node is None]
-    taken: set[str] = set()
+    taken_volumes: set[str] = set()
+    # Like upstream, match the smallest claims first. Those that find no volume need a new one.
     for claim in sorted(to_match, key=lambda claim: claim.size_nano):
         if claim.error:
             raise SelectorError(claim.error)
         match = (
-            claim.matches.volume_for_node(node.labels, taken) if claim.matches is not None else None
+            claim.matches.volume_for_node(node.labels, taken_volumes)
+            if claim.matches is not None
+            else None
         )
         if match is None:
             to_provision.append(claim)
         else:
-            taken.add(match.name)
+            taken_volumes.add(match.name)
             chosen.static.append((claim, match))
-    return list(_provision_all(to_provision, node, chosen)), chosen
+    causes = list(_provision_all(to_provision, node, chosen))
+    return causes, chosen
 
 
 def _provision_all(
@@ -375,48 +408,53 @@ def _provision_all(
 
     Upstream: checkVolumeProvisions, which stops at the first failure.
     """
-    exhausted: bool | None = None
+    first_was_exhausted: bool | None = None
     for claim in claims:
         cause = _provision(claim, node, chosen)
         if cause is None:
             continue
         if cause.outcome is not FilterResult.NOT_CHECKED:
-            kind = isinstance(cause, StorageExhausted)
-            exhausted = kind if exhausted is None else exhausted
-            if kind is not exhausted:
+            is_exhausted = isinstance(cause, StorageExhausted)
+            if first_was_exhausted is None:
+                first_was_exhausted = is_exhausted
+            elif is_exhausted is not first_was_exhausted:
                 continue
         yield cause
 
 
 def _provision(claim: WaitingClaim, node: NodeView, chosen: ChosenVolumes) -> Cause | None:
     """Add a new volume for the claim to `chosen`, or return why none can be provisioned."""
-    offer = claim.provisioning
-    unread_volumes = claim.matches is None and claim.selected_node is None
-    if not offer.possible or not offer.allows(node.labels):
-        if unread_volumes:
+    provisioning = claim.provisioning
+    # If PersistentVolumes were not read, an existing one might match, so no failure is certain.
+    may_match_existing = claim.matches is None and claim.selected_node is None
+    if not provisioning.possible or not provisioning.allows(node.labels):
+        if may_match_existing:
             return SnapshotLacks("PersistentVolume", f"volumes of class {claim.storage_class}")
-        return _not_allowed(claim, node) if offer.possible else _no_match(claim)
-    if not claim.sized or offer.tracks_capacity is False:
+        return _topology_cause(claim, node) if provisioning.possible else _no_volume_cause(claim)
+    if not claim.sized or provisioning.tracks_capacity is False:
         chosen.provisioned.append((claim, None))
         return None
-    capacities = offer.capacities_for(node.labels)
-    enough = next((c for c in capacities if c.largest_bytes >= claim.size_bytes), None)
-    if enough is not None:
-        chosen.provisioned.append((claim, enough))
+    capacities = provisioning.capacities_for(node.labels)
+    large_enough = next(
+        (capacity for capacity in capacities if capacity.largest_bytes >= claim.size_bytes), None
+    )
+    if large_enough is not None:
+        chosen.provisioned.append((claim, large_enough))
         return None
-    if offer.tracks_capacity is None:
-        what = f"whether {offer.storage_class.provisioner} tracks its capacity"
-        return SnapshotLacks("CSIDriver", what)
-    if offer.capacities is None:
+    if provisioning.tracks_capacity is None:
+        needed_for = f"whether {provisioning.storage_class.provisioner} tracks its capacity"
+        return SnapshotLacks("CSIDriver", needed_for)
+    if provisioning.capacities is None:
         return SnapshotLacks("CSIStorageCapacity", f"capacity of class {claim.storage_class}")
-    if unread_volumes:
+    if may_match_existing:
         return SnapshotLacks("PersistentVolume", f"volumes of class {claim.storage_class}")
-    largest = max((c.largest_bytes for c in capacities), default=0)
+    largest = max((capacity.largest_bytes for capacity in capacities), default=0)
     size = claim.size_bytes
     return StorageExhausted(claim.key, claim.storage_class, size, largest, len(capacities))
 
 
-def _no_match(claim: WaitingClaim) -> NoVolumeToBind:
+def _no_volume_cause(claim: WaitingClaim) -> NoVolumeToBind:
+    """Return the cause for a claim that finds no volume, and whose class cannot provision one."""
     matches = claim.matches
     return NoVolumeToBind(
         claim.key,
@@ -428,7 +466,8 @@ def _no_match(claim: WaitingClaim) -> NoVolumeToBind:
     )
 
 
-def _not_allowed(claim: WaitingClaim, node: NodeView) -> TopologyNotAllowed:
+def _topology_cause(claim: WaitingClaim, node: NodeView) -> TopologyNotAllowed:
+    """Return the cause for a node that is outside the allowedTopologies of the claim's class."""
     terms = claim.provisioning.topologies or ()
     keys = sorted({requirement.key for term in terms for requirement in term})
     return TopologyNotAllowed(
