@@ -1,4 +1,10 @@
-"""The result of one scheduling cycle for one pod: filter verdicts, scores and preemption."""
+"""The result of one scheduling cycle for one pod: filter verdicts, scores and preemption.
+
+The real scheduler reports only a summary, such as "0/3 nodes are available: 3 Insufficient cpu".
+kschedx replays the cycle and keeps the details in an `Attempt`, from which it explains why a pod is
+Pending or where it would run. A *verdict* is one plugin's reasons for not accepting the pod, and a
+*trace* holds all verdicts on one node.
+"""
 
 from __future__ import annotations
 
@@ -71,9 +77,10 @@ class Preemption(Record):
     ineligible_reason: str = ""
     """The scheduler's message on why the pod may not preempt; empty if it may."""
     ineligible_cause: str = ""
-    """What that message blames, such as "preemptionPolicy=Never"."""
+    """The fact that makes the pod ineligible, such as "preemptionPolicy=Never"."""
     tried_nodes: tuple[str, ...] = ()
     candidates: Mapping[str, PreemptionCandidate] = field(default_factory=dict)
+    """The nodes on which evicting pods would make room, by node name."""
     still_rejected: Mapping[str, NodeTrace] = field(default_factory=dict)
     """Nodes that would still reject the pod after all lower-priority pods were evicted."""
     no_victims: tuple[str, ...] = ()
@@ -197,6 +204,7 @@ class Attempt(Record, dict=True):
 
     @cached_property
     def grouped(self) -> Traces:
+        """The `traces`, grouped into nodes that give the same causes apart from amounts."""
         return Traces.of(self.traces)
 
     @cached_property
@@ -216,9 +224,9 @@ class Attempt(Record, dict=True):
             return self.held.outcome
         if self.prefilter is not None:
             return self.prefilter.outcome
-        return min(
-            (g.example.outcome for g in self.grouped.alike), default=FilterResult.UNRESOLVABLE
-        )
+        # Outcomes are ordered from best to worst.
+        outcomes = (group.example.outcome for group in self.grouped.alike)
+        return min(outcomes, default=FilterResult.UNRESOLVABLE)
 
 
 class Scores(Mapping[str, NodeScore]):
@@ -238,10 +246,8 @@ class Scores(Mapping[str, NodeScore]):
     def __getitem__(self, node: str) -> NodeScore:
         if node not in self._nodes:
             raise KeyError(node)
-        weighted, raw = (
-            {plugin: scores[node] for plugin, scores in by_plugin.items()}
-            for by_plugin in (self._weighted, self._raw)
-        )
+        weighted = {plugin: scores[node] for plugin, scores in self._weighted.items()}
+        raw = {plugin: scores[node] for plugin, scores in self._raw.items()}
         return NodeScore(node, weighted, raw)
 
     def __iter__(self) -> Iterator[str]:
@@ -252,8 +258,10 @@ class Scores(Mapping[str, NodeScore]):
 
     @property
     def totals(self) -> list[int]:
+        """The sum of the weighted scores of each node, in the order of the nodes."""
         if not self._weighted:
             return [0] * len(self)
+        # One column for each plugin, with a score for each node.
         columns = (map(scores.__getitem__, self._nodes) for scores in self._weighted.values())
         return list(map(sum, zip(*columns, strict=True)))
 

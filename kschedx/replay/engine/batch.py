@@ -1,4 +1,10 @@
-"""The result of one session (scheduling cycle) of a batch scheduler such as Volcano."""
+"""The result of one session (scheduling cycle) of a batch scheduler such as Volcano.
+
+A batch scheduler does not place pods one by one. It starts the pods of a PodGroup together or not
+at all, and shares the cluster among queues. So the answer to "why is this job Pending?" needs the
+state of all queues and PodGroups, which `Batch` holds. A `Cause` is one reason why a pod or a group
+cannot start, with its numbers.
+"""
 
 from collections.abc import Mapping
 

@@ -1,5 +1,9 @@
 """Ranking of preemption candidates by the criteria that all kube-scheduler releases share.
 
+A *candidate* is a node on which a pending pod would fit after some lower-priority pods, the
+*victims*, are evicted. If there are several candidates, the ranking decides which pods are evicted.
+kschedx also reports which criterion made the difference, such as "fewest victims".
+
 Upstream: pkg/scheduler/framework/preemption/preemption.go (v1.35.4), and
 pkg/scheduler/core/generic_scheduler.go (v1.11.10), pickOneNodeForPreemption.
 Differences: if several nodes tie for first place, all are returned. Upstream picks one of them.
@@ -48,7 +52,7 @@ Every kube-scheduler release uses these.
 
 def with_rank(candidate: PreemptionCandidate, criteria: Sequence[Criterion]) -> PreemptionCandidate:
     """Return a copy of the preemption candidate with its `rank` filled in."""
-    return replace(candidate, rank=tuple(figure(candidate) for _, figure in criteria))
+    return replace(candidate, rank=tuple(rate(candidate) for _, rate in criteria))
 
 
 def best_candidates(
@@ -56,7 +60,9 @@ def best_candidates(
 ) -> tuple[tuple[str, ...], str]:
     """Return the best nodes for preemption, and the name of the deciding criterion.
 
-    The node names are sorted. There are several if the nodes tie on all `criteria`.
+    The candidates must have been ranked by `with_rank` with the same `criteria`. The node names are
+    sorted. There are several if the nodes tie on all `criteria`. The criterion is "" if none ruled
+    out a node.
     """
     remaining = list(candidates.values())
     decided_by = ""

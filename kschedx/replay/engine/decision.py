@@ -1,7 +1,12 @@
-"""A summary of a scheduling attempt, reduced to what a simulation needs."""
+"""A summary of a scheduling attempt, reduced to what a simulation needs.
+
+An `Attempt` records for every node why the scheduler accepts or rejects a pod. A simulation of a
+rollout or a drain schedules many pods, and keeps only a `Decision` for each: the chosen nodes, or a
+count of the causes, such as "0 of 3 nodes: 3 insufficient cpu".
+"""
 
 from collections import Counter
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 
 from kschedx.base.record import Record, field
 from kschedx.base.words import format_count
@@ -13,6 +18,7 @@ class Decision(Record):
     """The outcome of one scheduling attempt, without the details for each node."""
 
     winners: tuple[str, ...] = ()
+    """Names of the highest-scoring nodes; empty if the pod fits no node."""
     rejected_by: frozenset[str] = frozenset()
     """Names of the plugins that rejected the pod. Upstream: Diagnosis.UnschedulablePlugins."""
     causes: Mapping[str, int] = field(default_factory=dict)
@@ -43,11 +49,14 @@ def rejecting_plugins(attempt: Attempt) -> frozenset[str]:
 
     Upstream: Diagnosis.UnschedulablePlugins.
     """
+    # A plugin that limited the search to certain nodes has in effect rejected all other nodes.
     if attempt.prefilter is not None:
         prefilter_plugin = {attempt.prefilter.plugin} - {""}
         return frozenset({*prefilter_plugin, *attempt.narrowed_by})
-    first = (group.like.first for group in attempt.grouped.alike)
-    return frozenset({*(v.plugin for v in first if v is not None), *attempt.narrowed_by})
+    # The real scheduler stops at the first plugin that rejects a node.
+    first_verdicts = (group.like.first for group in attempt.grouped.alike)
+    plugins = (verdict.plugin for verdict in first_verdicts if verdict is not None)
+    return frozenset({*plugins, *attempt.narrowed_by})
 
 
 def node_counts_by_cause(attempt: Attempt) -> dict[str, int]:
@@ -56,9 +65,11 @@ def node_counts_by_cause(attempt: Attempt) -> dict[str, int]:
         sentences = (cause.sentence() for cause in attempt.prefilter.causes)
         return dict.fromkeys(sentences, attempt.node_count)
     counts = Counter[str]()
+    # The nodes of a group reject the pod in the same way, and `group.like` stands for them all.
     for group in attempt.grouped.alike:
-        if first := group.like.first:
-            counts.update({cause.subject(): len(group.causes) for cause in first.causes})
+        if first_verdict := group.like.first:
+            node_count = len(group.causes)  # it has one entry for each node
+            counts.update({cause.subject(): node_count for cause in first_verdict.causes})
     return sort_by_count(counts)
 
 
@@ -89,11 +100,14 @@ def _unknown_reason(attempt: Attempt) -> str:
         return attempt.preemption.unknown_reason
     if attempt.winners or attempt.outcome is not FilterResult.NOT_CHECKED:
         return ""
-    unchecked = (
-        (position, cause.sentence())
-        for trace in attempt.traces.values()
-        for position, verdict in enumerate(trace.verdicts)
-        for cause in verdict.causes
-        if cause.outcome is FilterResult.NOT_CHECKED
-    )
-    return min(unchecked, default=(0, "no rule could be decided"))[1]
+    _, sentence = min(_unchecked_causes(attempt), default=(0, "no rule could be decided"))
+    return sentence
+
+
+def _unchecked_causes(attempt: Attempt) -> Iterator[tuple[int, str]]:
+    """Yield (position among its node's verdicts, text) for each rule that could not be checked."""
+    for trace in attempt.traces.values():
+        for position, verdict in enumerate(trace.verdicts):
+            for cause in verdict.causes:
+                if cause.outcome is FilterResult.NOT_CHECKED:
+                    yield position, cause.sentence()

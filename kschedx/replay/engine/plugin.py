@@ -1,5 +1,10 @@
 """Base classes for scheduler plugins: PreEnqueue, Filter and Score.
 
+kschedx reimplements the scheduler's plugins, such as TaintToleration, to explain their decisions. A
+filter plugin implements `prepare`, which runs once for a pod, and `filter`, which yields a `Cause`
+for each reason why a node rejects the pod. Most other methods only declare what a plugin reads, so
+that results can be reused for similar pods and nodes. Their defaults are safe, but slow.
+
 Upstream: k8s.io/kube-scheduler/framework interface.go (v0.35.4).
 Differences: a plugin yields Cause objects instead of returning a status. A rejection by one plugin
 does not keep the other plugins from running.
@@ -93,7 +98,7 @@ class FilterPlugin(Plugin):
     """A plugin that can reject nodes for a pod. Subclasses keep no state between calls."""
 
     has_prefilter: ClassVar[bool] = False
-    """Whether it has a PreFilter step in kube-scheduler, which a profile can disable."""
+    """Whether the plugin has a PreFilter step in kube-scheduler, which a profile can disable."""
     prefilter_since: ClassVar[int] = 0
     """The first Kubernetes minor version in which the plugin has a PreFilter."""
     needs_prefilter: ClassVar[bool] = False
@@ -127,11 +132,19 @@ class FilterPlugin(Plugin):
         raise NotImplementedError
 
     def state_key(self, state: Any) -> Hashable:
-        """Return a key for a state from `prepare`. States with equal keys filter alike."""
+        """Return a cache key for a `state` from `prepare`.
+
+        `filter` must give the same results for states with equal keys. The default key equals no
+        other.
+        """
         return object()
 
     def deciding_labels(self, state: Any) -> frozenset[str] | None:
-        """Return the labels that `filter` reads beside taints and cordon; None if it reads more."""
+        """Return the keys of the node labels on which the result of `filter` depends.
+
+        Return None if it depends on anything besides these labels, the node's taints and its
+        cordon.
+        """
         return None
 
     def alike_nodes(self, state: Any, cluster: ClusterView) -> Iterable[Sequence[NodeView]]:
@@ -139,7 +152,7 @@ class FilterPlugin(Plugin):
 
         Only one node of each group is then filtered. Nodes that the plugin accepts may be left out.
         """
-        return cluster.index.singly
+        return cluster.index.singly  # each node in a group of its own
 
     def add_details(self, state: Any, node: NodeView, causes: Sequence[Cause]) -> Sequence[Cause]:
         """Return `causes` with details added for display."""
@@ -190,7 +203,7 @@ class ScorePlugin(Plugin):
     """A plugin that scores the feasible nodes for a pod."""
 
     has_prescore: ClassVar[bool] = False
-    """Whether it has a PreScore step in kube-scheduler, which a profile can disable."""
+    """Whether the plugin has a PreScore step in kube-scheduler, which a profile can disable."""
     needs_prescore: ClassVar[bool] = False
     """Whether, in kube-scheduler, this plugin's Score fails if its PreScore has not run."""
     score_since: ClassVar[int] = 0

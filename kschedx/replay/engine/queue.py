@@ -1,4 +1,9 @@
-"""The interface of a scheduling queue, and the cluster events that requeue pending pods."""
+"""The interface of a scheduling queue, and the cluster events that requeue pending pods.
+
+In a simulation of a rollout or a drain, it matters which pending pod is tried first and when a
+failed pod is tried again, because the first pod takes the free room. Each scheduler that can be
+simulated implements `SimulatedQueue` with its own order and back-off. Times are simulated seconds.
+"""
 
 import enum
 from collections.abc import Callable, Iterable
@@ -97,11 +102,17 @@ class SimulatedQueue:
         return None
 
     def due(self) -> Iterable[QueuedPod]:
-        """Return the pods that wait for an attempt, if this queue hands them out one at a time."""
+        """Return the pods that wait for their next attempt, possibly after a back-off.
+
+        The result is empty if this queue does not hand out pods one at a time.
+        """
         return ()
 
     def swap(self, popped: QueuedPod, other: QueuedPod) -> QueuedPod:
-        """Undo `pop` for a pod that was not tried, and pop `other` instead, which is `due`."""
+        """Put back the pod `popped`, which was not tried, and pop and return `other` instead.
+
+        `other` must be one of the pods that `due` returns.
+        """
         raise NotImplementedError
 
     def fail(

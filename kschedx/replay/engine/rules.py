@@ -1,4 +1,9 @@
-"""The scheduler's filter rules for one pod, prepared once and then evaluated on any node."""
+"""The scheduler's filter rules for one pod, prepared once and then evaluated on any node.
+
+`Rules` answers questions such as "would the pod fit this node if these two pods were gone?" without
+a whole scheduling cycle. A *rule* is a filter plugin. A *verdict* (`PluginResult`) is one plugin's
+reasons for not accepting the pod, and a *trace* holds all verdicts on one node.
+"""
 
 from collections.abc import Collection
 from typing import Self
@@ -16,7 +21,10 @@ from kschedx.replay.engine.traces import NodeTrace, PluginResult, Traces
 
 
 class Rules:
-    """The filter rules prepared for one pod. Evaluating a node has no side effects."""
+    """The filter rules prepared for one pod. Evaluating a node has no side effects.
+
+    This is a base class: each scheduler that can filter single nodes has its own subclass.
+    """
 
     pod: PodView
     rejection: PluginResult | None
@@ -72,11 +80,13 @@ class Rules:
         nodes: Collection[NodeView] = cluster.nodes.values()
         if names is not None:
             nodes = [cluster.nodes[name] for name in names if name in cluster.nodes]
+            # `names` is a set, so several nodes must be put back into the cluster's order.
             if len(nodes) > 1:
                 nodes = [node for name, node in cluster.nodes.items() if name in names]
         return Traces.of({node.name: self.trace(node, every=every) for node in nodes})
 
     def evaluates(self, node: str) -> bool:
+        """Return whether the scheduler looks at this node, which PreFilter may have excluded."""
         return self.narrowed_to is None or node in self.narrowed_to
 
     def fits(
@@ -103,7 +113,9 @@ class Rules:
         if self.rejection is not None:
             return (self.rejection,)
         verdicts = self.trace(node).verdicts
-        return verdicts if verdicts or self.evaluates(node.name) else (self._excluded_verdict(),)
+        if not verdicts and not self.evaluates(node.name):
+            return (self._excluded_verdict(),)
+        return verdicts
 
     def drift_on(
         self, node: NodeView, *, removed: tuple[PodView, ...] = ()
@@ -118,9 +130,12 @@ class Rules:
             return (self.rejection,)
         trace = self.trace(node, removed=removed)
         verdicts = () if trace.fits_without_nominated else trace.verdicts
-        return verdicts if verdicts or self.evaluates(node.name) else (self._excluded_verdict(),)
+        if not verdicts and not self.evaluates(node.name):
+            return (self._excluded_verdict(),)
+        return verdicts
 
     def _excluded_verdict(self) -> PluginResult:
+        """Return the verdict for a node that PreFilter has left out of the search."""
         return PluginResult("", (NodesNotSatisfying(self.narrowed_by),))
 
 
@@ -172,17 +187,21 @@ def without_claims(
     The returned pod is None if the rejection also has a cause other than a claim, or if the pod
     uses none of these claims.
     """
-    claims = tuple(dict.fromkeys(str(c.facts().get("claim", "")) for c in rejection.causes))
+    # A cause that is not about a claim contributes "".
+    claim_of_each_cause = (str(cause.facts().get("claim", "")) for cause in rejection.causes)
+    claims = tuple(dict.fromkeys(claim_of_each_cause))
     spec = pod.pod.spec
     volumes = tuple(
-        v for v in spec.volumes if f"{pod.namespace}/{claim_name(pod.pod, v)}" not in claims
+        volume
+        for volume in spec.volumes
+        if f"{pod.namespace}/{claim_name(pod.pod, volume)}" not in claims
     )
     devices = tuple(
         entry
         for entry in spec.resource_claims
         if f"{pod.namespace}/{device_claim_name(pod.pod, entry)}" not in claims
     )
-    unchanged = (len(volumes), len(devices)) == (len(spec.volumes), len(spec.resource_claims))
-    if not all(claims) or unchanged:
+    is_unchanged = len(volumes) == len(spec.volumes) and len(devices) == len(spec.resource_claims)
+    if "" in claims or is_unchanged:
         return claims, None
     return claims, cluster.view(pod.pod.with_spec(volumes=volumes, resource_claims=devices))

@@ -1,4 +1,10 @@
-"""The base class of all scheduler engines, with the optional abilities that they may have."""
+"""The base class of all scheduler engines, with the optional abilities that they may have.
+
+An *engine* is kschedx's model of one scheduler, such as kube-scheduler or Volcano. Given a pod and
+a cluster, it returns an `Attempt`: where the real scheduler would put the pod, or why every node
+rejects it. Nothing is changed, so callers can also ask about clusters that they have modified. Not
+every engine can answer every question; see `Ability`.
+"""
 
 from __future__ import annotations
 
@@ -60,7 +66,7 @@ class Scheduler:
     retry: str = ""
     """When the scheduler retries a pending pod, such as "every second"; empty if unknown."""
     doubts: tuple[str, ...] = ()
-    """Clauses on why any of its answers may be wrong, such as an untested version."""
+    """Reasons why this engine's answers may be wrong, such as an untested version, for display."""
     configured_texts: frozenset[str] = frozenset()
     """All strings that occur in the scheduler's configuration.
 
@@ -105,6 +111,7 @@ class Scheduler:
         return self.attempt(pod, cluster, every_rule=False, dry_runs=dry_runs)
 
     def serves(self, pod: PodView) -> bool:
+        """Return whether the pod's `schedulerName` names this scheduler."""
         return pod.pod.spec.scheduler_name in self.scheduler_names
 
     def not_modelled(self, pod: PodView) -> tuple[str, ...]:
@@ -130,6 +137,7 @@ class Scheduler:
         return Decisions(self)
 
     def require(self, ability: Ability) -> None:
+        """Raise a UsageError, with a hint for the user, if this engine lacks the ability."""
         if ability not in self.abilities:
             hint = "--scheduler names another one"
             if Ability.BATCH in self.abilities:
@@ -140,7 +148,7 @@ class Scheduler:
                 hint=hint,
             )
 
-    # FILTER_NODE
+    # Methods for engines with Ability.FILTER_NODE
 
     def rules(self, pod: PodView, cluster: ClusterView) -> Rules:
         """Prepare the pod's filter rules for this cluster.
@@ -194,7 +202,7 @@ class Scheduler:
         """
         return ()
 
-    # BATCH
+    # Methods for engines with Ability.BATCH
 
     def batch(self, cluster: ClusterView, on_progress: OnProgress = no_progress) -> Batch:
         """Run one scheduling session over all queues and PodGroups."""
@@ -208,7 +216,7 @@ class Scheduler:
         """
         raise NotImplementedError
 
-    # SIMULATE
+    # Methods for engines with Ability.SIMULATE
 
     def queue(self, rank: Rank) -> SimulatedQueue:
         """Return an empty scheduling queue for one simulation run.
@@ -229,9 +237,10 @@ class Decisions:
     def __init__(self, scheduler: Scheduler) -> None:
         self.scheduler = scheduler
         self.with_ties = True
-        """Whether a preemption must name all its best nodes. The first alone is faster to find."""
+        """Whether a preemption must list all nodes that tie for best. Finding one is faster."""
 
     def without_ties(self) -> Self:
+        """Return a copy whose preemptions may name only the first of several equally good nodes."""
         other = copy.copy(self)
         other.with_ties = False
         return other
@@ -264,4 +273,5 @@ class PodByPodScheduler(Scheduler):
     def _try(
         self, pod: PodView, cluster: ClusterView, *, every_rule: bool, dry_runs: bool
     ) -> Attempt:
+        """Run one scheduling cycle for the pod. The options are those of `Scheduler.session`."""
         raise NotImplementedError

@@ -1,4 +1,8 @@
-"""How many nodes of one group the waiting pods need, and how much of these nodes they waste.
+"""Estimates how many new nodes of one node group the pending pods need.
+
+Cluster Autoscaler makes this estimate for each group, and then grows the group whose new nodes
+would waste the least cpu and memory. A `Template` describes the node that a group would get. A
+`Packing` is a working copy of the cluster, to which nodes and pods are added on trial.
 
 Upstream: estimator/binpacking_estimator.go, decreasing_pod_orderer.go; expander/waste (1.37).
 Differences: a node that no pod fits is taken out at once, and not kept for the next pods.
@@ -18,17 +22,19 @@ from kschedx.replay.autoscalers.cluster_autoscaler.templates import Template
 
 
 class Option(Record):
-    """A scale-up of one group that helps some of the pods. Upstream: expander.Option."""
+    """A possible scale-up of one node group. Upstream: expander.Option."""
 
     template: Template
     count: int
+    """The number of new nodes."""
     pods: tuple[PodView, ...]
+    """The pending pods that the new nodes take."""
     packing: Packing
-    """The cluster with these nodes and pods."""
+    """The cluster after the new nodes are added and `pods` are placed on them."""
 
     @property
     def waste(self) -> Fraction:
-        """The sum of the unrequested shares of the nodes' cpu and memory."""
+        """The unrequested fraction of the new nodes' cpu, plus that of their memory."""
         status = self.template.like.node.status
         waste = Fraction(0)
         for name in (CPU, MEMORY):
@@ -41,29 +47,45 @@ class Option(Record):
 def estimate(
     start: Packing, template: Template, pods: Iterable[EqualPods], limit: int
 ) -> Option | None:
-    """Pack the pods, the largest first, on up to `limit` new nodes. Return None if none fits."""
-    packing, nodes, helped = start.fork(), list[str](), list[PodView]()
-    for equal in sorted(pods, key=lambda each: -_share(each.pods[0], template)):
-        waiting = packing.waiting(equal)
-        packing.place_all(equal, nodes)
-        for pod in packing.waiting(equal):
-            if packing.place(pod, equal, deque(_nodes_to_try(pod, nodes))):
+    """Pack the pods, the largest first, on up to `limit` new nodes made from `template`.
+
+    `start` is not modified. Return None if no pod fits a new node.
+    """
+    packing = start.fork()
+    new_nodes: list[str] = []
+    helped_pods: list[PodView] = []
+    for replicas in sorted(pods, key=lambda equal: -_share_of_node(equal.pods[0], template)):
+        waiting_before = packing.waiting(replicas)
+        # Fill the nodes that were added for earlier pods before adding more.
+        packing.place_all(replicas, new_nodes)
+        for pod in packing.waiting(replicas):
+            if packing.place(pod, replicas, deque(_nodes_to_try(pod, new_nodes))):
                 continue
+            # The next node is added to a copy, which is dropped if the pod does not fit the node.
             larger = packing.fork()
-            if len(nodes) == limit or not larger.place(pod, equal, deque([larger.add(template)])):
+            if len(new_nodes) == limit:
+                break
+            new_node = larger.add(template)
+            if not larger.place(pod, replicas, deque([new_node])):
                 break
             packing = larger
-            nodes.append(packing.placed[pod.key])
-        helped += (pod for pod in waiting if pod.key in packing.placed)
-    return Option(template, len(nodes), tuple(helped), packing) if nodes else None
+            new_nodes.append(packing.placed[pod.key])
+        helped_pods += (pod for pod in waiting_before if pod.key in packing.placed)
+    if not new_nodes:
+        return None
+    return Option(template, len(new_nodes), tuple(helped_pods), packing)
 
 
-def _share(pod: PodView, template: Template) -> float:
+def _share_of_node(pod: PodView, template: Template) -> float:
+    """Return the fraction of a new node's cpu that the pod requests, plus that of its memory."""
     sizes = template.like.allocatable
     return sum(pod.requests.get(name, 0) / sizes[name] for name in (CPU, MEMORY) if sizes.get(name))
 
 
-def _nodes_to_try(pod: PodView, nodes: list[str]) -> list[str]:
-    """Return the newest node, and for a pod that spreads over nodes also the earlier ones."""
+def _nodes_to_try(pod: PodView, new_nodes: list[str]) -> list[str]:
+    """Return the nodes on which to try the pod before another node is added, newest first."""
     constraints = pod.pod.spec.topology_spread_constraints
-    return nodes[::-1] if any(each.topology_key == HOSTNAME for each in constraints) else nodes[-1:]
+    if any(constraint.topology_key == HOSTNAME for constraint in constraints):
+        # An earlier node that rejected a replica for its skew may accept one now.
+        return new_nodes[::-1]
+    return new_nodes[-1:]

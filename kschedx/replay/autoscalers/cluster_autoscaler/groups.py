@@ -1,5 +1,10 @@
 """The node groups of a cluster, and whether Cluster Autoscaler may grow each of them.
 
+A pending pod gets no new node if its group is at its maximum size, is unhealthy, or is in backoff
+after a failed scale-up. `node_groups` finds that out by combining the cluster's nodes with the
+autoscaler's status ConfigMap. A *pool* is what users call a node pool; some clouds split one pool
+into a node group for each zone.
+
 Upstream: clusterstate/clusterstate.go NodeGroupScaleUpSafety, GetUpcomingNodes;
 core/scaleup/orchestrator filterValidScaleUpNodeGroups (1.37).
 Differences: groups whose nodes cannot be told apart count as one.
@@ -22,6 +27,7 @@ from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem.node_groups import has_too_many_unready, zonal_name
 from kschedx.model.ecosystem.node_kinds import GPU_MODEL_LABELS
 from kschedx.model.snapshot.group_members import (
+    Members,
     group_members,
     membership_key,
     target_of,
@@ -30,11 +36,12 @@ from kschedx.model.snapshot.group_members import (
 from kschedx.replay.autoscalers.reasons import Reason, Why
 from kschedx.replay.autoscalers.scale_up import Obstacle, obstacle_in
 
-_UNREADY: Final = frozenset({("Ready", "False"), ("NetworkUnavailable", "True")})
-_GPU_VENDORS: Final = ("nvidia.com/", "amd.com/")
-_TIMEOUT: Final = "timeout"
+_UNREADY_CONDITIONS: Final = frozenset({("Ready", "False"), ("NetworkUnavailable", "True")})
+"""The node conditions, as (type, status), for which a node counts as unready."""
+_GPU_RESOURCE_PREFIXES: Final = ("nvidia.com/", "amd.com/")
+_TIMEOUT_ERROR_CODE: Final = "timeout"
 """The error code of a scale-up whose nodes have not joined within --max-node-provision-time."""
-_BACKOFFS: Final = {
+_BACKOFF_REASONS: Final = {
     Obstacle.QUOTA: Why.BACKOFF_FOR_QUOTA,
     Obstacle.NO_MACHINE: Why.BACKOFF_FOR_STOCK,
     Obstacle.FAULT: Why.BACKOFF_FOR_FAULT,
@@ -45,28 +52,37 @@ class NodeGroup(Record, eq=False, dict=True):
     """A group of similar nodes, with the status that the autoscaler reports for it."""
 
     name: str
-    """The name of its pool, with the zone if that has several groups: "web in us-east-1a"."""
+    """The pool's name, with the zone if the pool has several groups: "web in us-east-1a"."""
     pool: str
     zone: str
     """The zone that the group's name in the status shows; usually empty."""
     nodes: frozenset[str]
-    """The names of its nodes, without those that are still starting."""
+    """The names of the group's nodes, without those that are still starting."""
     cluster: ClusterView
     statuses: tuple[NodeGroupStatus, ...] = ()
+    """The group's entries in the autoscaler's status; empty if the group is not listed.
+
+    There are several entries if kschedx cannot tell their nodes apart and treats them as one group.
+    """
     unmanaged: bool = False
     """Whether the autoscaler's status shows that it does not manage this group."""
     total: int | None = None
-    """The maximum that it shares with its pool's other zones; None if it has its own."""
+    """The maximum size that all zones of the pool share; None if each has its own maximum."""
     in_other_zones: int = 0
-    """The `size` of the groups with which it shares that."""
+    """The summed `size` of the pool's other groups. It is set only together with `total`."""
     starting: tuple[str, ...] = ()
-    """The names of its nodes that have registered, and are still starting."""
+    """The names of the group's nodes that have registered, but are still starting."""
 
     @cached_property
     def status(self) -> NodeGroupStatus | None:
-        """The status that speaks for the group: that of a part which can grow, or has failed."""
+        """The entry of `statuses` that represents the group; None if there is no entry.
+
+        An entry with room to grow is preferred, and then one that is unhealthy or in backoff.
+        """
         return min(
-            self.statuses, key=lambda part: (not _room_in(part), _is_well(part)), default=None
+            self.statuses,
+            key=lambda status: (not _room_in(status), _is_safe_to_scale_up(status)),
+            default=None,
         )
 
     @property
@@ -76,7 +92,7 @@ class NodeGroup(Record, eq=False, dict=True):
 
     @property
     def maximum(self) -> int:
-        return sum(part.health.max_size for part in self.statuses)
+        return sum(status.health.max_size for status in self.statuses)
 
     @cached_property
     def headroom(self) -> int:
@@ -89,31 +105,36 @@ class NodeGroup(Record, eq=False, dict=True):
 
     @property
     def limit(self) -> dict[str, int | str]:
-        """The values of a reason about its maximum. The pool is named if its zones share that."""
+        """The maximum size, as values for a `Reason`. "pool" is set if zones share the maximum."""
         if self.total is None:
             return {"maximum": self.maximum, "pool": ""}
         return {"maximum": self.total, "pool": self.pool}
 
     @cached_property
     def zones(self) -> Counter[str]:
-        """The number of its nodes in each zone."""
-        groups = self.cluster.grouped(_zone).items()
-        return +Counter({zone: len(self.nodes & names) for zone, names in groups})
+        """The number of the group's nodes in each zone in which it has any."""
+        nodes_by_zone = self.cluster.grouped(_zone_keys)
+        counts = Counter({zone: len(self.nodes & names) for zone, names in nodes_by_zone.items()})
+        return +counts  # drops the zones with a count of 0
 
     def shares_room_with(self, other: "NodeGroup") -> bool:
+        """Return whether new nodes of `other` count against this group's maximum size."""
         return other is self or (self.total is not None and other.pool == self.pool)
 
     @property
     def missing(self) -> int:
         """The number of nodes that the cloud is to provide, and that have not joined yet."""
-        if not all(map(_is_well, self.statuses)):
+        if not all(map(_is_safe_to_scale_up, self.statuses)):
             return 0
-        lost = sum(part.health.node_counts.long_unregistered for part in self.statuses)
-        return max(self.size - len(self.nodes) - lost, 0)
+        long_unregistered = sum(
+            status.health.node_counts.long_unregistered for status in self.statuses
+        )
+        return max(self.size - len(self.nodes) - long_unregistered, 0)
 
     @property
     def in_progress(self) -> bool:
-        return any(map(_grows, self.statuses))
+        """Whether the autoscaler reports a scale-up of this group as in progress."""
+        return any(map(_is_scaling_up, self.statuses))
 
     @property
     def upcoming(self) -> int:
@@ -135,7 +156,7 @@ class NodeGroup(Record, eq=False, dict=True):
         if self.status.health.status == "Unhealthy":
             return Reason(Why.UNHEALTHY)
         if self.in_backoff:
-            return _backoff(self.status.scale_up.backoff_info)
+            return _backoff_reason(self.status.scale_up.backoff_info)
         return Reason(Why.AT_MAXIMUM, self.limit)
 
     @property
@@ -145,94 +166,129 @@ class NodeGroup(Record, eq=False, dict=True):
             return None
         if self.status.health.status == "Unhealthy":
             return Obstacle.FAULT
-        return _obstacle(self.status.scale_up.backoff_info) if self.in_backoff else Obstacle.LIMIT
+        return (
+            _backoff_obstacle(self.status.scale_up.backoff_info)
+            if self.in_backoff
+            else Obstacle.LIMIT
+        )
 
 
-def _grows(status: NodeGroupStatus) -> bool:
+def _is_scaling_up(status: NodeGroupStatus) -> bool:
     return status.scale_up.status == "InProgress"
 
 
-def _is_well(status: NodeGroupStatus) -> bool:
+def _is_safe_to_scale_up(status: NodeGroupStatus) -> bool:
     return status.health.status != "Unhealthy" and status.scale_up.status != "Backoff"
 
 
 def _room_in(status: NodeGroupStatus) -> int:
+    """Return how far a group's target size may still grow; 0 if it is unhealthy or in backoff."""
     health = status.health
-    return max(health.max_size - health.cloud_provider_target, 0) if _is_well(status) else 0
+    if not _is_safe_to_scale_up(status):
+        return 0
+    return max(health.max_size - health.cloud_provider_target, 0)
 
 
-def _obstacle(info: BackoffInfo) -> Obstacle:
+def _backoff_obstacle(info: BackoffInfo) -> Obstacle:
     return obstacle_in(f"{info.error_code} {info.error_message}")
 
 
-def _backoff(info: BackoffInfo) -> Reason:
-    if info.error_code == _TIMEOUT:
+def _backoff_reason(info: BackoffInfo) -> Reason:
+    if info.error_code == _TIMEOUT_ERROR_CODE:
         return Reason(Why.BACKOFF_FOR_TIMEOUT)
-    return _BACKOFFS[_obstacle(info)].of(error=info.error_code)
+    return _BACKOFF_REASONS[_backoff_obstacle(info)].of(error=info.error_code)
 
 
 def node_groups(cluster: ClusterView) -> list[NodeGroup]:
-    """Return the node groups in the labels of nodes and in the autoscaler's status, by name."""
+    """Return the node groups that node labels or the autoscaler's status show, sorted by name."""
     status = autoscaler_status(cluster.snapshot)
-    listed = status.node_groups if status else ()
-    kinds = cluster.grouped(_membership, tuple(each.name for each in listed)).values()
-    alike = {min(names): names for names in kinds}  # one node stands for all its like
-    examples = (cluster.nodes[name].node for name in alike)
-    all_members = group_members(examples, listed, lambda node: len(alike[node.name]))
+    listed_groups = status.node_groups if status else ()
+
+    # Many nodes are alike in all that decides their group. One example of each set is matched.
+    listed_names = tuple(listed.name for listed in listed_groups)
+    alike_sets = cluster.grouped(_membership_keys, listed_names).values()
+    nodes_by_example = {min(names): names for names in alike_sets}
+    examples = (cluster.nodes[name].node for name in nodes_by_example)
+    all_members = group_members(
+        examples, listed_groups, lambda node: len(nodes_by_example[node.name])
+    )
     all_members.sort(key=lambda members: (members.name, members.zone, not members.nodes))
-    suspects = cluster.grouped(_may_be_starting).get(True, frozenset())
-    failed = cluster.grouped(_has_just_failed).get(True, frozenset())
-    all_known = status is not None and all(
+
+    maybe_starting = cluster.grouped(_may_be_starting).get(True, frozenset())
+    just_failed = cluster.grouped(_has_just_failed).get(True, frozenset())
+    # If the nodes of a listed group were not found, they may be those of a group that seems to be
+    # unlisted. No group can be called unmanaged then.
+    all_listed_are_matched = status is not None and all(
         members.nodes or not target_of(members.statuses) for members in all_members
     )
-    names = Counter(members.name for members in all_members)
+    group_count_by_pool = Counter(members.name for members in all_members)
     groups = []
     for members in all_members:
         pool = members.name
         zone = members.zone
         statuses = members.statuses
-        name = zonal_name(pool, zone) if zone and names[pool] > 1 else pool
-        nodes = frozenset[str]().union(*(alike[node.name] for node in members.nodes))
-        views = map(cluster.nodes.__getitem__, sorted(nodes & suspects))
-        if not nodes.isdisjoint(failed):
-            statuses = _after_failure(statuses, [cluster.nodes[name] for name in nodes])
-        grows = any(map(_grows, statuses))
-        starting = tuple(view.name for view in views if _is_starting(view, cluster, grows=grows))
+        name = zonal_name(pool, zone) if zone and group_count_by_pool[pool] > 1 else pool
+        nodes = frozenset[str]().union(*(nodes_by_example[node.name] for node in members.nodes))
+        if not nodes.isdisjoint(just_failed):
+            statuses = _statuses_after_failure(statuses, [cluster.nodes[node] for node in nodes])
+        is_scaling_up = any(map(_is_scaling_up, statuses))
+        starting = tuple(
+            node
+            for node in sorted(nodes & maybe_starting)
+            if _is_starting(cluster.nodes[node], cluster, is_scaling_up=is_scaling_up)
+        )
         nodes = nodes.difference(starting)
-        unmanaged = all_known and not statuses
+        unmanaged = all_listed_are_matched and not statuses
         groups.append(
             NodeGroup(name, pool, zone, nodes, cluster, statuses, unmanaged, starting=starting)
         )
-    totals = {
-        pool: total_maximum([m for m in all_members if m.name == pool and (m.nodes or m.zone)])
-        for pool in {members.name for members in all_members if members.nodes}
-    }
-    return [_with_total(group, totals.get(group.pool), groups) for group in groups]
+
+    shared_maxima = _shared_maxima_by_pool(all_members)
+    return [_with_shared_maximum(group, shared_maxima.get(group.pool), groups) for group in groups]
 
 
-def _membership(groups: tuple[str, ...], view: NodeView) -> tuple[Hashable]:
+def _shared_maxima_by_pool(all_members: list[Members]) -> dict[str, int | None]:
+    """Return for each pool with nodes the maximum size that its zones share, or else None."""
+    maxima = {}
+    for pool in {members.name for members in all_members if members.nodes}:
+        of_pool = (members for members in all_members if members.name == pool)
+        zonal_groups = [members for members in of_pool if members.nodes or members.zone]
+        maxima[pool] = total_maximum(zonal_groups)
+    return maxima
+
+
+# `ClusterView.grouped` indexes the nodes by a function that returns a node's keys. That is why this
+# function and several below return a tuple of one element.
+def _membership_keys(groups: tuple[str, ...], view: NodeView) -> tuple[Hashable]:
     return (membership_key(view.node, groups),)
 
 
-def _zone(view: NodeView) -> tuple[str]:
+def _zone_keys(view: NodeView) -> tuple[str]:
     return (view.labels.get(ZONE, ""),)
 
 
-def _with_total(group: NodeGroup, total: int | None, groups: list[NodeGroup]) -> NodeGroup:
-    if not total:
+def _with_shared_maximum(
+    group: NodeGroup, maximum: int | None, groups: list[NodeGroup]
+) -> NodeGroup:
+    """Return the group with the `maximum` that the zones of its pool share, if there is one."""
+    if not maximum:
         return group
-    others = sum(each.size for each in groups if each.pool == group.pool and each is not group)
-    return replace(group, total=total, in_other_zones=others)
+    siblings = (other for other in groups if other.pool == group.pool and other is not group)
+    return replace(group, total=maximum, in_other_zones=sum(other.size for other in siblings))
 
 
 def _has_just_failed(view: NodeView) -> tuple[bool]:
-    return (any(each is JUST_FAILED for each in view.node.status.conditions),)
+    """Return whether a simulation has failed the node, so that no status shows it yet."""
+    return (any(condition is JUST_FAILED for condition in view.node.status.conditions),)
 
 
-def _after_failure(
+def _statuses_after_failure(
     statuses: tuple[NodeGroupStatus, ...], nodes: list[NodeView]
 ) -> tuple[NodeGroupStatus, ...]:
-    """Return a group's next status. If it has several parts, their nodes cannot be told apart."""
+    """Return a group's statuses, marked as unhealthy if too many of its `nodes` are now unready.
+
+    Several statuses are returned unchanged, because it is not known which nodes belong to which.
+    """
     unready = sum(view.node.is_unready for view in nodes)
     if len(statuses) != 1 or not has_too_many_unready(unready, len(nodes)):
         return statuses
@@ -244,25 +300,30 @@ def _may_be_starting(view: NodeView) -> tuple[bool]:
 
 
 def _is_unready(view: NodeView) -> bool:
-    """Upstream: utils/kubernetes GetNodeReadiness, for which a node also needs its network."""
-    conditions = ((each.type, each.status) for each in view.node.status.conditions)
-    return not _UNREADY.isdisjoint(conditions)
+    """Return whether the node is not Ready or has no network. Upstream: GetNodeReadiness."""
+    conditions = ((condition.type, condition.status) for condition in view.node.status.conditions)
+    return not _UNREADY_CONDITIONS.isdisjoint(conditions)
 
 
 def _lacks_gpus(view: NodeView) -> bool:
-    """Return whether a node has the label of a GPU, and no device plugin offers one."""
+    """Return whether a node is labelled as having a GPU, but no device plugin offers one."""
     if view.labels.keys().isdisjoint(GPU_MODEL_LABELS):
         return False
-    return not any(has for name, has in view.allocatable.items() if name.startswith(_GPU_VENDORS))
+    return not any(
+        count for name, count in view.allocatable.items() if name.startswith(_GPU_RESOURCE_PREFIXES)
+    )
 
 
-def _is_starting(view: NodeView, cluster: ClusterView, *, grows: bool) -> bool:
+def _is_starting(view: NodeView, cluster: ClusterView, *, is_scaling_up: bool) -> bool:
     """Return whether a node has registered lately, and is not Ready or offers no GPU yet.
+
+    A missing GPU counts only while the node's group `is_scaling_up`.
 
     Upstream: NotStarted; processors/customresources FilterOutNodesWithUnreadyResources.
     """
+    # With Dynamic Resource Allocation, GPUs are offered in ResourceSlices and not as allocatable.
     awaits_driver = _lacks_gpus(view) and not cluster.snapshot.all(RESOURCE_SLICE.if_loaded)
-    if not _is_unready(view) and not (grows and awaits_driver):
+    if not _is_unready(view) and not (is_scaling_up and awaits_driver):
         return False
     age = age_of(view.node.metadata.creation_timestamp, cluster.calendar)
     return age is not None and age < GIVE_UP_SECONDS

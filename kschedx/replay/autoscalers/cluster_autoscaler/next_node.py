@@ -1,4 +1,9 @@
-"""Whether the next node of each group would take one pod, if no other pod were waiting.
+"""Whether the next node of a node group would take one pod, if no other pod were waiting.
+
+This gives the reason for each group in the answer to "why does Cluster Autoscaler add no node for
+this pod?". The pod is tried on the group's *templates*: copies of its existing nodes, one for each
+kind of node, such as one for each zone. If only some templates take the pod, the answer is
+undecided.
 
 Upstream: core/scaleup/orchestrator SchedulablePodGroups (1.37).
 Differences: the pod is checked on every template of a group, and also on skipped groups.
@@ -27,54 +32,49 @@ class NextNodes:
     """Tries pods on the next node of a group."""
 
     def __init__(self, packing: Packing, scheduler: Scheduler, *, reports: bool) -> None:
-        """`reports` is whether the autoscaler's status was read."""
+        """`packing` holds the cluster. `reports` is whether the autoscaler's status was read."""
         self._packing = packing
         self._scheduler = scheduler
-        self._reports = reports
-        self._with_node = cache(self._add)
+        self._has_status = reports
+        self._with_new_node = cache(self._add_node_to_copy)
 
     def answer(self, group: NodeGroup, templates: Sequence[Template], pod: Pod) -> GroupAnswer:
+        """Return whether the group, which has these templates, would add a node for the pod."""
         if not templates:
-            return self._without_template(group, pod)
-        reasons = [self._rejection(template, pod) for template in templates]
-        if (first := reasons[0]) and all(reasons):
-            is_own = _is_meant_for(pod, templates[0].example)
-            # A cordoned node is no template, so the rejections say nothing about its zone.
-            zones = set(group.zones)
-            if group.unmanaged and zones - {template.zone for template in templates}:
-                return GroupAnswer(group.name, Reason(Why.UNMANAGED), is_own=is_own)
-            return GroupAnswer(group.name, Why.NEW_NODE_REJECTS.of(reason=first), is_own=is_own)
+            return self._answer_without_template(group, pod)
+        rejections = [self._rejection(template, pod) for template in templates]
+        first_rejection = rejections[0]
+        if first_rejection and all(rejections):
+            return _answer_if_all_reject(group, templates, pod, first_rejection)
         if group.skip_reason and not group.upcoming:
-            return _skipped(group, group.skip_reason)
-        if self._reports and group.status is None:
+            return _answer_if_skipped(group, group.skip_reason)
+        if self._has_status and group.status is None:
             return GroupAnswer(group.name, Reason(Why.MAY_BE_UNMANAGED), decided=False)
-        good = {t.zone for t, why in zip(templates, reasons, strict=True) if not why}
-        for template, why in zip(templates, reasons, strict=True):
-            if why and template.zone in good:
-                return GroupAnswer(group.name, Why.NODES_DIFFER.of(reason=why), decided=False)
-        if any(reasons):
-            zones = {template.zone for template in templates}
-            why = Why.ZONE_BY_CHANCE.of(count=len(zones), zones=tuple(sorted(good)))
-            return GroupAnswer(group.name, why, decided=False, remedy=Reason(Why.GROUP_PER_ZONE))
+        if any(rejections):
+            return _answer_if_some_reject(group, templates, rejections)
         return GroupAnswer(group.name, None)
 
-    def _add(self, template: Template) -> tuple[str, Packing]:
+    def _add_node_to_copy(self, template: Template) -> tuple[str, Packing]:
+        """Return the name of a new node, and a copy of the cluster to which it has been added."""
         larger = self._packing.fork()
         return larger.add(template), larger
 
     def _rejection(self, template: Template, pod: Pod) -> Reason | None:
         """Return why a new node would reject the pod; None if the pod fits."""
-        name, larger = self._with_node(template)
+        name, larger = self._with_new_node(template)
         cluster = self._packing.cluster
-        # Most groups are for other pods, which shows without a view of the larger cluster.
+        # Most groups reject the pod for a taint or a label. That can be seen without building
+        # `larger.cluster`, the view of the whole cluster with the new node.
         with suppress(CycleError):
             rules = self._scheduler.rules(cluster.view(pod), cluster)
-            first = rules.verdicts_on(larger.node(name))[:1]
-            if first and isinstance(first[0].causes[0], UntoleratedTaint | NodeAffinityMismatch):
-                return first_cause(first)
+            verdicts = rules.verdicts_on(larger.node(name))
+            if verdicts:
+                first_verdict = verdicts[0]
+                if isinstance(first_verdict.causes[0], UntoleratedTaint | NodeAffinityMismatch):
+                    return first_cause([first_verdict])
         return rejection(pod, name, larger.cluster, self._scheduler)
 
-    def _without_template(self, group: NodeGroup, pod: Pod) -> GroupAnswer:
+    def _answer_without_template(self, group: NodeGroup, pod: Pod) -> GroupAnswer:
         """Return the answer of a group that has no Ready node to copy."""
         if group.skip_reason and not group.in_progress:
             return GroupAnswer(group.name, group.skip_reason)
@@ -90,7 +90,11 @@ class NextNodes:
 
 
 def _is_meant_for(pod: Pod, node: NodeView) -> bool:
-    """Return whether the pod selects such a node in some zone, or selects none and tolerates it."""
+    """Return whether the pod seems intended for nodes like this one, even if it does not fit.
+
+    The first of these that the pod has decides: a nodeSelector on labels other than the zone, a
+    required node affinity on such labels, or else whether the pod tolerates the node's taints.
+    """
     selector = {k: v for k, v in pod.spec.node_selector.items() if not is_zone_label(k)}
     if selector:
         return selector.items() <= node.labels.items()
@@ -99,10 +103,43 @@ def _is_meant_for(pod: Pod, node: NodeView) -> bool:
     return not untolerated_taints(node.node.spec.taints, pod.spec.tolerations)
 
 
-def _skipped(group: NodeGroup, reason: Reason) -> GroupAnswer:
+def _answer_if_all_reject(
+    group: NodeGroup, templates: Sequence[Template], pod: Pod, reason: Reason
+) -> GroupAnswer:
+    """Return the answer of a group whose templates all reject the pod, the first for `reason`."""
+    is_own = _is_meant_for(pod, templates[0].example)
+    # A cordoned node is no template, so the rejections say nothing about its zone.
+    untried_zones = set(group.zones) - {template.zone for template in templates}
+    if group.unmanaged and untried_zones:
+        return GroupAnswer(group.name, Reason(Why.UNMANAGED), is_own=is_own)
+    return GroupAnswer(group.name, Why.NEW_NODE_REJECTS.of(reason=reason), is_own=is_own)
+
+
+def _answer_if_some_reject(
+    group: NodeGroup, templates: Sequence[Template], rejections: Sequence[Reason | None]
+) -> GroupAnswer:
+    """Return the undecided answer of a group of whose templates only some take the pod.
+
+    `rejections` has an entry for each template, which is None if the pod fits.
+    """
+    results = list(zip(templates, rejections, strict=True))
+    fitting_zones = {template.zone for template, reason in results if not reason}
+    for template, reason in results:
+        if reason and template.zone in fitting_zones:
+            # The nodes differ even within a zone, and the autoscaler may copy any of them.
+            return GroupAnswer(group.name, Why.NODES_DIFFER.of(reason=reason), decided=False)
+    # Only the zone matters, and the cloud chooses it.
+    zones = {template.zone for template in templates}
+    why = Why.ZONE_BY_CHANCE.of(count=len(zones), zones=tuple(sorted(fitting_zones)))
+    return GroupAnswer(group.name, why, decided=False, remedy=Reason(Why.GROUP_PER_ZONE))
+
+
+def _answer_if_skipped(group: NodeGroup, reason: Reason) -> GroupAnswer:
+    """Return the answer of a group that suits the pod, but that is skipped for `reason`."""
     is_full = group.obstacle is Obstacle.LIMIT
     if is_full and group.missing:
+        # The group has ordered nodes that have not joined yet, and one may still take the pod.
         why = Why.MAY_TAKE_STARTING.of(reason=reason, starting=group.missing)
         return GroupAnswer(group.name, why, decided=False)
     why = Why.SKIPPED_BUT_SUITS.of(reason=reason, size=group.size, maximum=group.maximum)
-    return GroupAnswer(group.name, why, closeness=1 + is_full, obstacle=group.obstacle)
+    return GroupAnswer(group.name, why, closeness=2 if is_full else 1, obstacle=group.obstacle)

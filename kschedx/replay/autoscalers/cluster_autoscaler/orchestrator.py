@@ -1,5 +1,12 @@
 """Cluster Autoscaler's loop, which grows one node group at a time until no more pods are helped.
 
+It answers "which nodes does the autoscaler add for all pending pods together?". If several groups
+would waste equally little, the real autoscaler picks one at random. So the loop is replayed with
+different choices, and each replay gives one `AutoscalerRun`.
+
+A `Packing` is a working copy of the cluster, to which nodes and pods are added on trial. A
+`Template` describes a node that a group may get, and `EqualPods` are interchangeable pending pods.
+
 Upstream: core/static_autoscaler.go RunOnce; core/podlistprocessor/filter_out_schedulable.go;
 core/scaleup/orchestrator ScaleUp; expander least-waste, then random (1.37).
 Differences: a pod keeps its place on a coming node from one loop to the next. A group only grows
@@ -24,7 +31,7 @@ from kschedx.replay.engine.scheduler import Scheduler
 
 T = TypeVar("T")
 Choose = Callable[[int], int]
-"""A function that picks one of so many options."""
+"""A function that takes a number of options, and returns the index of the one to pick."""
 
 _MAX_RUNS: Final = 12
 """The most combinations of the expander's random choices that are replayed."""
@@ -33,7 +40,7 @@ _MAX_NODES_PER_SCALE_UP: Final = 1000
 
 
 class AutoscalerRun(Record, eq=False):
-    """The result of the loops with one set of random choices."""
+    """The result of replaying the autoscaler with one sequence of random choices."""
 
     packing: Packing
     triggered: Mapping[str, NodeGroup]
@@ -41,25 +48,29 @@ class AutoscalerRun(Record, eq=False):
 
     @property
     def counts(self) -> Counter[NodeGroup]:
-        """The number of new nodes of each group, with those that were ordered before."""
+        """The number of new nodes of each group, including those of a scale-up in progress."""
         return Counter(template.group for template in self.packing.added.values())
 
     def fills(self, group: NodeGroup) -> bool:
+        """Return whether the run leaves the group no room for another node."""
         return _room_left(group, self.counts) <= 0
 
-    def groups_of(self, equal: EqualPods) -> set[NodeGroup]:
+    def groups_of(self, replicas: EqualPods) -> set[NodeGroup]:
         """Return the groups whose new nodes take some of these pods."""
-        names = (self.packing.placed.get(pod.key, "") for pod in equal.pods)
+        names = (self.packing.placed.get(pod.key, "") for pod in replicas.pods)
         return {self.packing.added[name].group for name in names if name in self.packing.added}
 
-    def groups_grown_for(self, equal: EqualPods) -> set[NodeGroup]:
-        return {self.triggered[pod.key] for pod in equal.pods if pod.key in self.triggered}
+    def groups_grown_for(self, replicas: EqualPods) -> set[NodeGroup]:
+        """Return the groups that were grown for these pods, even if other pods got the nodes."""
+        return {self.triggered[pod.key] for pod in replicas.pods if pod.key in self.triggered}
 
 
-def _room_left(group: NodeGroup, counts: Counter[NodeGroup]) -> int:
-    """Return how many more nodes a group may get. `counts` includes those ordered before."""
-    sharing = filter(group.shares_room_with, {group, *counts})
-    return group.headroom - sum(counts[each] - each.upcoming for each in sharing)
+def _room_left(group: NodeGroup, new_nodes: Counter[NodeGroup]) -> int:
+    """Return how many more nodes a group may get. `new_nodes` is `AutoscalerRun.counts`."""
+    sharing_maximum = filter(group.shares_room_with, {group, *new_nodes})
+    # `headroom` already allows for the upcoming nodes of a scale-up in progress.
+    ordered_in_run = sum(new_nodes[other] - other.upcoming for other in sharing_maximum)
+    return group.headroom - ordered_in_run
 
 
 class Orchestrator:
@@ -72,122 +83,164 @@ class Orchestrator:
         cluster: ClusterView,
         scheduler: Scheduler,
     ) -> None:
-        """`cluster` lacks the expendable pods. `templates` has the groups that are known."""
+        """Prepare the replay for the pending `pods`.
+
+        `cluster` must lack the expendable pods, whose priority is so low that the autoscaler
+        ignores them. `templates` has only the groups that are in the autoscaler's status and have a
+        template.
+        """
         self._pods = pods
         self._templates = templates
         self._cluster = cluster
         self._start = Packing(cluster, scheduler)
-        self._suited = cache(self._pods_that_suit)
+        self._suitable_pods = cache(self._find_suitable_pods)
 
     def orders(self) -> list[AutoscalerRun]:
-        """Return what the autoscaler may order before any new node joins."""
-        return list(_for_each_choice(lambda choose: self._order(self._first_packing(), choose)))
+        """Return the possible results of scaling up, before any new node joins the cluster."""
+
+        def replay(choose: Choose) -> AutoscalerRun:
+            return self._scale_up(self._with_upcoming_nodes(), choose)
+
+        return list(_for_each_choice(replay))
 
     def ends(self, freed: frozenset[str]) -> list[AutoscalerRun]:
-        """Return how it may end if the scheduler fills the new nodes, and the loop goes on.
+        """Return the possible final results, after the scheduler has filled the new nodes.
 
-        `freed` are the nodes that only have room without their expendable pods.
+        The scheduler may give a new node to other pods than those for which it was ordered. The
+        autoscaler then scales up again for the pods that are left, and so on.
+
+        `freed` names the nodes from which expendable pods were left out. The autoscaler counts on
+        that room, but the scheduler does not see it as free.
         """
-        real = {equal: [n for n in self._roomy[equal] if n not in freed] for equal in self._pods}
+        nodes_for_scheduler = {}
+        for replicas in self._pods:
+            names = self._nodes_with_room[replicas]
+            nodes_for_scheduler[replicas] = [name for name in names if name not in freed]
 
-        def end(choose: Choose) -> AutoscalerRun:
-            run = self._order(self._first_packing(), choose)
+        def replay(choose: Choose) -> AutoscalerRun:
+            run = self._scale_up(self._with_upcoming_nodes(), choose)
             triggered: dict[str, NodeGroup] = {}
             while True:
                 triggered |= run.triggered
-                packing = self._scheduled(run, real)
-                run = self._order(packing.fork(), choose)
+                packing = self._fill_new_nodes(run, nodes_for_scheduler)
+                run = self._scale_up(packing.fork(), choose)
                 if not run.triggered:
                     return AutoscalerRun(packing, triggered)
 
-        return list(_for_each_choice(end))
+        return list(_for_each_choice(replay))
 
-    def _scheduled(self, run: AutoscalerRun, nodes: dict[EqualPods, list[str]]) -> Packing:
-        """Return the run's nodes as the scheduler fills them, in the order of its queue."""
+    def _fill_new_nodes(
+        self, run: AutoscalerRun, existing_nodes: dict[EqualPods, list[str]]
+    ) -> Packing:
+        """Place the pods afresh, in the scheduler's order, on the run's nodes and existing ones."""
         packing = self._start.fork()
         for template in run.packing.added.values():
             packing.add(template)
-        packing.schedule(self._pods, nodes)
+        packing.schedule(self._pods, existing_nodes)
         return packing
 
-    def _first_packing(self) -> Packing:
+    def _with_upcoming_nodes(self) -> Packing:
+        """Return the cluster with the nodes that scale-ups in progress have ordered."""
         packing = self._start.fork()
         for group, templates in self._templates.items():
             for _ in range(min(group.upcoming, _MAX_NODES_PER_SCALE_UP)):
                 packing.add(templates[0])
         return packing
 
-    def _order(self, packing: Packing, choose: Choose) -> AutoscalerRun:
+    def _scale_up(self, packing: Packing, choose: Choose) -> AutoscalerRun:
+        """Grow the least wasteful group again and again, until no group helps a pending pod."""
         triggered: dict[str, NodeGroup] = {}
         while True:
-            packing.schedule(self._pods, self._roomy)
-            counts = AutoscalerRun(packing, {}).counts
-            found = (self._option(packing, group, counts) for group in self._templates)
-            options = [(option.waste, option) for option in found if option is not None]
+            # Pods that fit an existing or already ordered node trigger no scale-up.
+            packing.schedule(self._pods, self._nodes_with_room)
+            new_nodes = AutoscalerRun(packing, {}).counts
+            estimates = (self._estimate(packing, group, new_nodes) for group in self._templates)
+            options = [(option.waste, option) for option in estimates if option is not None]
             if not options:
                 return AutoscalerRun(packing, triggered)
-            least = min(waste for waste, _ in options)
-            best = [option for waste, option in options if waste == least]
-            option = best[choose(len(best))]
-            triggered |= {pod.key: option.template.group for pod in option.pods}
-            packing = option.packing
+            least_waste = min(waste for waste, _ in options)
+            best_options = [option for waste, option in options if waste == least_waste]
+            chosen = best_options[choose(len(best_options))]
+            triggered |= {pod.key: chosen.template.group for pod in chosen.pods}
+            packing = chosen.packing
 
-    def _option(
-        self, packing: Packing, group: NodeGroup, counts: Counter[NodeGroup]
+    def _estimate(
+        self, packing: Packing, group: NodeGroup, new_nodes: Counter[NodeGroup]
     ) -> Option | None:
-        limit = min(_room_left(group, counts), _MAX_NODES_PER_SCALE_UP)
+        """Return the scale-up of one group; None if the group may not grow or helps no pod."""
+        limit = min(_room_left(group, new_nodes), _MAX_NODES_PER_SCALE_UP)
         if limit <= 0 or not group.headroom:
             return None
-        first, *others = self._templates[group]
-        pods = [equal for equal in self._suited(group) if packing.waiting(equal)]
-        for template in others if any(not equal.is_local for equal in pods) else ():
-            larger = packing.fork()
-            name = larger.add(template)
-            pods = [equal for equal in pods if equal.is_local or _fits(equal, name, larger)]
-        return estimate(packing, first, pods, limit) if pods else None
+        first_template, *other_templates = self._templates[group]
+        pods = [replicas for replicas in self._suitable_pods(group) if packing.waiting(replicas)]
+        # Rules that depend on other nodes, such as topology spread, have not been checked yet. The
+        # estimate checks them on the first template, and this loop on the others.
+        if any(not replicas.is_local for replicas in pods):
+            for template in other_templates:
+                larger = packing.fork()
+                name = larger.add(template)
+                pods = [
+                    replicas
+                    for replicas in pods
+                    if replicas.is_local or _fits(replicas, name, larger)
+                ]
+        return estimate(packing, first_template, pods, limit) if pods else None
 
-    def _pods_that_suit(self, group: NodeGroup) -> list[EqualPods]:
-        """Return the pods that no template of the group rejects by itself."""
+    def _find_suitable_pods(self, group: NodeGroup) -> list[EqualPods]:
+        """Return the pods that pass the single-node filters on every template of the group."""
         nodes = [template.example for template in self._templates[group]]
-        return [
-            equal
-            for equal in self._pods
-            if (rules := self._start.first_rules(equal)) is not None
-            and not any(map(rules.rejected_by_node_alone, nodes))
-        ]
+        suitable = []
+        for replicas in self._pods:
+            rules = self._start.first_rules(replicas)
+            if rules is not None and not any(map(rules.rejected_by_node_alone, nodes)):
+                suitable.append(replicas)
+        return suitable
 
     @cached_property
-    def _roomy(self) -> dict[EqualPods, list[str]]:
-        """The present nodes that have the cpu and memory for a pod."""
-        roomy = {}
-        for equal in self._pods:
-            requests = equal.pods[0].requests
-            views = self._cluster.nodes_with_free(
+    def _nodes_with_room(self) -> dict[EqualPods, list[str]]:
+        """For each set of pods, the existing nodes that have room and pass single-node filters."""
+        nodes_by_pods = {}
+        for replicas in self._pods:
+            requests = replicas.pods[0].requests
+            nodes = self._cluster.nodes_with_free(
                 {name: requests.get(name, 0) for name in (CPU, MEMORY)}
             )
-            rules = self._start.first_rules(equal) if views else None
-            roomy[equal] = [n.name for n in views if rules and not rules.rejected_by_node_alone(n)]
-        return roomy
+            rules = self._start.first_rules(replicas) if nodes else None
+            nodes_by_pods[replicas] = [
+                node.name for node in nodes if rules and not rules.rejected_by_node_alone(node)
+            ]
+        return nodes_by_pods
 
 
-def _fits(equal: EqualPods, node: str, packing: Packing) -> bool:
-    rules = packing.rules(packing.waiting(equal)[0], equal)
+def _fits(replicas: EqualPods, node: str, packing: Packing) -> bool:
+    """Return whether the next unplaced pod of `replicas` fits the node."""
+    rules = packing.rules(packing.waiting(replicas)[0], replicas)
     return rules is not None and rules.fits(packing.node(node))
 
 
-def _for_each_choice(run: Callable[[Choose], T]) -> Iterator[T]:
-    """Yield the results of `run` with different choices, those that differ early first."""
-    is_enough = extra_work_limit(1 / 4)
-    queue = deque[tuple[int, ...]]([()])
+def _for_each_choice(replay: Callable[[Choose], T]) -> Iterator[T]:
+    """Yield the results of `replay` for different sequences of choices, breadth first.
+
+    The first replay always picks option 0. Each option that a replay passes over is queued as the
+    start of another sequence. The search ends after `_MAX_RUNS` replays, or at the work limit.
+    """
+    is_out_of_work = extra_work_limit(1 / 4)
+    prefixes = deque[tuple[int, ...]]([()])
     for _ in range(_MAX_RUNS):
-        fixed, made = queue.popleft(), list[int]()
+        prefix = prefixes.popleft()
+        choices: list[int] = []
 
-        def choose(options: int, fixed: tuple[int, ...] = fixed, made: list[int] = made) -> int:
-            if len(made) >= len(fixed):
-                queue.extend((*made, other) for other in range(1, options))
-            made.append(fixed[len(made)] if len(made) < len(fixed) else 0)
-            return made[-1]
+        # The default arguments bind the values of this iteration.
+        def choose(
+            option_count: int, prefix: tuple[int, ...] = prefix, choices: list[int] = choices
+        ) -> int:
+            if len(choices) < len(prefix):
+                choices.append(prefix[len(choices)])
+            else:
+                prefixes.extend((*choices, other) for other in range(1, option_count))
+                choices.append(0)
+            return choices[-1]
 
-        yield run(choose)
-        if not queue or is_enough():
+        yield replay(choose)
+        if not prefixes or is_out_of_work():
             return

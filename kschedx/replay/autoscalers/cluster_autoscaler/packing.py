@@ -1,4 +1,11 @@
-"""The cluster in which Cluster Autoscaler tries pods on new nodes, with the scheduler's filters.
+"""A working copy of the cluster, in which Cluster Autoscaler tries pending pods on new nodes.
+
+To learn how many nodes the pods need, the autoscaler adds imaginary nodes and places pods on them
+with the scheduler's filters. Pods come as `EqualPods`: sets of interchangeable pods. They are
+*local* if only the node itself decides whether they fit, which is not so with topology spread, for
+example. Local pods are cheap to place, because their filter rules are prepared only once.
+
+`charge_work` counts steps towards the limit on how much kschedx computes for one question.
 
 Upstream: simulator/clustersnapshot/predicate (1.37).
 Differences: none.
@@ -30,28 +37,36 @@ class Packing:
         self._scheduler = scheduler
         self._cluster = cluster
         self._changed: dict[str, NodeView] = {}
-        """The nodes that differ from `_cluster`, which is only updated if a pod's rules read it."""
+        """New and changed nodes that are not in `_cluster` yet. Reading `cluster` merges them."""
         self.added: dict[str, Template] = {}
+        """The template of each added node, by the node's name."""
         self.placed: dict[str, str] = {}
         """The node of each placed pod, by the pod's key."""
-        self.first_rules = cache(lambda equal: scheduler.rules_if_tried(equal.pods[0], cluster))
-        """The rules of equal pods before anything is added or placed."""
+        self.first_rules = cache(
+            lambda replicas: scheduler.rules_if_tried(replicas.pods[0], cluster)
+        )
+        """Returns the filter rules of `EqualPods` as they are before any node or pod is added."""
 
     def fork(self) -> Self:
+        """Return a copy that can be changed without affecting this packing."""
         other = copy.copy(self)
-        other._changed, other.added = dict(self._changed), dict(self.added)
+        other._changed = dict(self._changed)
+        other.added = dict(self.added)
         other.placed = dict(self.placed)
         charge_work(Units.CLUSTER_CHANGED)
         return other
 
     @property
     def cluster(self) -> ClusterView:
+        """The cluster with all nodes and pods that have been added so far."""
         if self._changed:
             objects: list[Object] = []
             for name, view in self._changed.items():
                 if name not in self._cluster.nodes:
-                    like = self.added[name].like.name
-                    objects += view.node, *drivers_objects(name, like, self._cluster.snapshot)
+                    # A new node also needs the CSINode and ResourceSlices of the node it copies.
+                    original = self.added[name].like.name
+                    objects.append(view.node)
+                    objects.extend(drivers_objects(name, original, self._cluster.snapshot))
             cluster = self._cluster.with_nodes(self._changed.values())
             if objects:
                 cluster = cluster.with_snapshot(cluster.snapshot.with_objects(objects))
@@ -63,25 +78,29 @@ class Packing:
         return self._changed.get(name) or self._cluster.nodes[name]
 
     def add(self, template: Template) -> str:
-        """Add an empty node, and return its name."""
+        """Add a new node that is made from `template`, and return its name."""
         number = len(self.added) + 1
         while (name := f"new-{number}") in self._cluster.nodes or name in self.added:
             number += 1
-        self.added[name], self._changed[name] = template, template.new_node(name)
+        self._changed[name] = template.new_node(name)
+        self.added[name] = template
         return name
 
-    def waiting(self, equal: EqualPods) -> list[PodView]:
-        return [pod for pod in equal.pods if pod.key not in self.placed]
+    def waiting(self, replicas: EqualPods) -> list[PodView]:
+        """Return the pods of `replicas` that have not been placed yet."""
+        return [pod for pod in replicas.pods if pod.key not in self.placed]
 
-    def rules(self, pod: PodView, equal: EqualPods) -> Rules | None:
-        if equal.is_local:
-            return self.first_rules(equal)
+    def rules(self, pod: PodView, replicas: EqualPods) -> Rules | None:
+        """Return the filter rules for one pod of `replicas`; None if it can get no node at all."""
+        if replicas.is_local:
+            return self.first_rules(replicas)
         return self._scheduler.rules_if_tried(pod, self.cluster)
 
-    def place(self, pod: PodView, equal: EqualPods, names: deque[str]) -> bool:
-        """Put the pod on the first of these nodes that it fits, and return whether there is one.
+    def place(self, pod: PodView, replicas: EqualPods, names: deque[str]) -> bool:
+        """Put the pod on the first node in `names` that it fits, and return whether there is one.
 
-        The nodes are rotated, so that the next pod begins after that one. Full ones are dropped.
+        `names` is rotated, so that the search for the next pod begins after the chosen node. Nodes
+        that lack the cpu or memory for the pod are removed from it.
         """
         rules = None
         for _ in range(len(names)):
@@ -89,41 +108,46 @@ class Packing:
             if not has_room(node, pod):
                 continue
             names.append(node.name)
-            rules = rules or self.rules(pod, equal)
+            rules = rules or self.rules(pod, replicas)
             if rules is None:
                 return False
             if rules.fits(node):
-                self._bind(pod, equal, node)
+                self._bind(pod, replicas, node)
                 return True
         return False
 
-    def place_all(self, equal: EqualPods, names: Iterable[str]) -> None:
-        """Put equal pods on these nodes, until one of them fits none."""
-        left = deque(names)
-        for pod in self.waiting(equal):
-            if not self.place(pod, equal, left):
+    def place_all(self, replicas: EqualPods, names: Iterable[str]) -> None:
+        """Put the unplaced pods of `replicas` on the named nodes, until a pod fits none."""
+        candidates = deque(names)
+        for pod in self.waiting(replicas):
+            if not self.place(pod, replicas, candidates):
                 return
 
     def schedule(self, pods: Sequence[EqualPods], nodes: dict[EqualPods, list[str]]) -> None:
-        """Put the pods on the new nodes and on their `nodes`, until no more fit."""
-        before = -1
-        while before < len(self.placed):  # a placed pod can even out the spread of another
-            before = len(self.placed)
-            for equal in pods:
-                self.place_all(equal, (*self.added, *nodes[equal]))
-            pods = [equal for equal in pods if not equal.is_local]
+        """Place as many pods as fit, on the added nodes and on existing ones.
 
-    def _bind(self, pod: PodView, equal: EqualPods, node: NodeView) -> None:
+        `nodes` has the names of the existing nodes to try for each set of pods.
+        """
+        placed_before = -1
+        # Placing one pod can let another fit, for example by evening out a topology spread.
+        while placed_before < len(self.placed):
+            placed_before = len(self.placed)
+            for replicas in pods:
+                self.place_all(replicas, (*self.added, *nodes[replicas]))
+            # That cannot help local pods, so they are tried only once.
+            pods = [replicas for replicas in pods if not replicas.is_local]
+
+    def _bind(self, pod: PodView, replicas: EqualPods, node: NodeView) -> None:
         charge_work(Units.POD_DECIDED)
         self.placed[pod.key] = node.name
-        if equal.is_local:
+        if replicas.is_local:
             self._changed[node.name] = node.with_pod(pod)
         else:
             self._cluster = self._scheduler.bind(pod, self.cluster, node.name)
 
 
 def has_room(node: NodeView, pod: PodView) -> bool:
-    """Return whether the node has the cpu and memory. The filters decide about all else."""
+    """Return whether the node has enough free cpu and memory for the pod. Nothing else counts."""
     charge_work(Units.NODE_OR_POD_PASSED)
     requests = pod.requests
     return all(node.free(name) >= requests[name] for name in (CPU, MEMORY) if requests.get(name))

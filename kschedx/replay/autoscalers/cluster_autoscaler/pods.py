@@ -1,5 +1,9 @@
 """The pods for which Cluster Autoscaler adds nodes, and the running pods that it does not see.
 
+Not every pending pod triggers a scale-up: DaemonSet pods and pods that wait for a preemption do
+not. Nor do *expendable* pods, whose priority is below the autoscaler's cutoff. If such pods are
+running, the autoscaler treats their room as free.
+
 Upstream: core/podlistprocessor; core/utils/expendable.go; core/scaleup/equivalence;
 core/static_autoscaler.go filterOutYoungPods (1.37).
 Differences: a pod with a delay counts at once, and only its node comes later.
@@ -25,7 +29,10 @@ class EqualPods(Record, eq=False):
 
     pods: tuple[PodView, ...]
     is_local: bool
-    """Whether only the node itself decides if they fit it, so that their rules stay valid."""
+    """Whether only the node itself decides if these pods fit it, and no other node does.
+
+    Their filter rules can then be prepared once, and stay valid while nodes and pods are added.
+    """
 
 
 def why_ignored(pod: Pod) -> Reason | None:
@@ -40,37 +47,47 @@ def why_ignored(pod: Pod) -> Reason | None:
 
 
 def delay_of(pod: Pod) -> int:
-    """Return the age in seconds that the pod must have before it gets a node, by its annotation."""
+    """Return the seconds by which the pod's annotation delays a scale-up; 0 if it sets none."""
     if not (text := pod.metadata.annotations.get(SCALE_UP_DELAY)):
         return 0
     return max((parse_nanoseconds(text) or 0) // 10**9, 0)
 
 
 def without_expendable_pods(cluster: ClusterView) -> ClusterView:
-    """Return the cluster as the autoscaler sees it."""
-    groups = cluster.by_lowest_priority
-    low = (groups[priority] for priority in groups if priority < EXPENDABLE_PRIORITY_CUTOFF)
-    nodes = (cluster.nodes[name] for names in low for name in names)
-    keys = [p.key for node in nodes for p in node.pods if p.priority < EXPENDABLE_PRIORITY_CUTOFF]
-    return cluster.without_pods(keys) if keys else cluster
+    """Return the cluster as the autoscaler sees it: without the pods below its priority cutoff."""
+    expendable_keys: list[str] = []
+    for lowest_priority, node_names in cluster.by_lowest_priority.items():
+        if lowest_priority >= EXPENDABLE_PRIORITY_CUTOFF:
+            continue
+        for name in node_names:
+            pods = cluster.nodes[name].pods
+            expendable_keys += (
+                pod.key for pod in pods if pod.priority < EXPENDABLE_PRIORITY_CUTOFF
+            )
+    return cluster.without_pods(expendable_keys) if expendable_keys else cluster
 
 
 def pods_to_help(
     pods: Iterable[PodView], cluster: ClusterView, scheduler: Scheduler
 ) -> list[EqualPods]:
-    """Return those of the waiting pods that the autoscaler considers, in the scheduler's order."""
-    by_key: dict[str, list[PodView]] = {}
+    """Return the pending pods that the autoscaler considers, grouped, in the scheduler's order."""
+    equivalent_pods: dict[str, list[PodView]] = {}
     for pod in sorted(pods, key=_queue_order):
         is_ignored = pod.terminating or why_ignored(pod.pod)
         if not is_ignored and scheduler.hold_verdict(pod, cluster) is None:
-            by_key.setdefault(scheduler.equivalence_key(pod), []).append(pod)
-    repelling = {term for first, *_ in by_key.values() for term in first.affinity.required_anti}
+            equivalent_pods.setdefault(scheduler.equivalence_key(pod), []).append(pod)
+    anti_affinity_terms = {
+        term for replicas in equivalent_pods.values() for term in replicas[0].affinity.required_anti
+    }
 
     def is_local(pod: PodView) -> bool:
-        is_repelled = any(term.may_match(pod.namespace, pod.labels) for term in repelling)
+        # The anti-affinity of another pending pod starts to matter once that pod is placed.
+        is_repelled = any(term.may_match(pod.namespace, pod.labels) for term in anti_affinity_terms)
         return not (is_repelled or scheduler.reads_beyond_node(pod, cluster))
 
-    return [EqualPods(tuple(equal), is_local(equal[0])) for equal in by_key.values()]
+    return [
+        EqualPods(tuple(replicas), is_local(replicas[0])) for replicas in equivalent_pods.values()
+    ]
 
 
 def _queue_order(pod: PodView) -> tuple[int, str, str]:

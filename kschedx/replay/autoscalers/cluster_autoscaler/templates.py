@@ -1,4 +1,8 @@
-"""The node that Cluster Autoscaler expects a group to get: a copy of one of its nodes.
+"""The node that Cluster Autoscaler expects a node group to get: a copy of one of its nodes.
+
+To decide whether growing a group would help a pending pod, the autoscaler tries the pod on such a
+*template*. It has the labels, taints and size of an existing node, and only the pods that every new
+node starts with, such as those of DaemonSets.
 
 Upstream: processors/nodeinfosprovider/mixed_nodeinfos_processor.go; simulator/node_info_utils.go;
 processors/customresources/gpu_processor.go (1.37).
@@ -49,113 +53,158 @@ class Template(Record, eq=False, dict=True):
 
     def new_node(self, name: str) -> NodeView:
         """Return a new node with the pods that it starts with."""
-        return NodeView(clone_node(self._model, name, self._per_node), self._pods)
+        return NodeView(
+            clone_node(self._node_to_copy, name, self._per_node_label_keys), self._initial_pods
+        )
 
     @cached_property
     def example(self) -> NodeView:
+        """A new node with a placeholder name, for checks that do not add it to the cluster."""
         return self.new_node("new")
 
     @cached_property
-    def _per_node(self) -> tuple[str, ...]:
+    def _per_node_label_keys(self) -> tuple[str, ...]:
         return per_node_labels(self.like.node, self.cluster.snapshot)
 
     @cached_property
-    def _model(self) -> Node:
+    def _node_to_copy(self) -> Node:
+        """The node to copy, moved to this template's zone and labelled with its group."""
         node = self.like.node
         status = self.group.status
-        if self.zone != (zone := node.labels.get(ZONE, self.zone)):
-            moved = {k: self.zone for k, v in node.labels.items() if is_zone_label(k) and v == zone}
-            node = replace(node, metadata=replace(node.metadata, labels={**node.labels, **moved}))
+        old_zone = node.labels.get(ZONE, self.zone)
+        if old_zone != self.zone:  # an empty group borrows a node from another zone of its pool
+            zone_labels = {
+                key: self.zone
+                for key, value in node.labels.items()
+                if is_zone_label(key) and value == old_zone
+            }
+            labels = {**node.labels, **zone_labels}
+            node = replace(node, metadata=replace(node.metadata, labels=labels))
         return node if status is None else with_group_label(node, status)
 
     @cached_property
-    def _pods(self) -> tuple[PodView, ...]:
-        """The copied node's own pods, as they run. Upstream: podsExpectedOnFreshNode."""
+    def _initial_pods(self) -> tuple[PodView, ...]:
+        """The pods that a new node starts with. Upstream: podsExpectedOnFreshNode.
+
+        These are the daemon pods that run on the copied node, and the pods of system-node-critical
+        DaemonSets that should run there but do not.
+        """
         running = [pod for pod in self.like.pods if _is_daemon(pod.pod) and not pod.terminating]
-        owners = {owner_of(pod.pod.metadata) for pod in running}
-        sets = self.cluster.snapshot.all(DaemonSet).values()
-        lacking = (
-            item
-            for item in sets
-            if item.template.spec.priority_class_name == _NODE_CRITICAL
-            if Owner.of(item) not in owners
+        running_owners = {owner_of(pod.pod.metadata) for pod in running}
+        absent_critical_sets = (
+            daemon_set
+            for daemon_set in self.cluster.snapshot.all(DaemonSet).values()
+            if daemon_set.template.spec.priority_class_name == _NODE_CRITICAL
+            if Owner.of(daemon_set) not in running_owners
         )
-        if not any(DaemonNodes.of(item).include(NodeView(self._model)) for item in lacking):
+        lacks_critical_pod = any(
+            DaemonNodes.of(daemon_set).include(NodeView(self._node_to_copy))
+            for daemon_set in absent_critical_sets
+        )
+        if not lacks_critical_pod:
             return tuple(running)
         critical = (
             self.cluster.view(pod)
-            for pod in first_pods(clone_node(self._model, "new"), self.like, self.cluster)
-            if pod.spec.priority_class_name == _NODE_CRITICAL and _may_preempt(pod)
-            if is_one_per_node(pod) and owner_of(pod.metadata) not in owners
-            if pod.metadata.controller and pod.metadata.controller.kind != "Node"
+            for pod in first_pods(clone_node(self._node_to_copy, "new"), self.like, self.cluster)
+            if _is_critical_daemon_set_pod(pod) and owner_of(pod.metadata) not in running_owners
         )
         return (*running, *critical)
 
 
 def _is_daemon(pod: Pod) -> bool:
+    """Return whether the autoscaler expects such a pod on every node of the group."""
     return is_one_per_node(pod) or pod.metadata.annotations.get(DAEMON_POD) == "true"
 
 
-def _may_preempt(pod: Pod) -> bool:
-    return pod.spec.preemption_policy != PREEMPT_NEVER
+def _is_critical_daemon_set_pod(pod: Pod) -> bool:
+    """Return whether this is a system-node-critical DaemonSet pod that may preempt other pods."""
+    if pod.spec.priority_class_name != _NODE_CRITICAL:
+        return False
+    if pod.spec.preemption_policy == PREEMPT_NEVER or not is_one_per_node(pod):
+        return False
+    controller = pod.metadata.controller
+    return controller is not None and controller.kind != "Node"  # a Node owns its static pods
 
 
 def selected_keys(pod: Pod) -> Iterator[str]:
     """Yield the keys of the node labels that the pod requires."""
     yield from pod.spec.node_selector
     required = pod.spec.required_nodes
-    for term in required.node_selector_terms if required else ():
-        yield from (each.key for each in term.match_expressions)
+    if required:
+        for term in required.node_selector_terms:
+            yield from (requirement.key for requirement in term.match_expressions)
 
 
 def templates_of(
     group: NodeGroup, groups: Sequence[NodeGroup], keys: Collection[str], cluster: ClusterView
 ) -> list[Template]:
-    """Return a template for each zone, size, set of taints and values of the labels in `keys`.
+    """Return a template for each kind of node in `group`; empty if there is no node to copy.
 
-    The first is the smallest one in the zone with the fewest nodes, which clouds fill first.
+    Nodes are of one kind if they agree in zone, size, taints and the values of the labels in
+    `keys`, which are those that the pods select. `groups` are all groups of the cluster. The first
+    template is the smallest one in the zone with the fewest nodes, which clouds fill first.
     """
-    item = status_map(cluster.snapshot) if group.name.startswith(PROPOSED_GROUP) else None
-    if item and (proposed := template_in(item.data, group.name)):
+    # A group that a suggested fix would create has its template in the status ConfigMap.
+    config_map = status_map(cluster.snapshot) if group.name.startswith(PROPOSED_GROUP) else None
+    if config_map and (proposed := template_in(config_map.data, group.name)):
         return [Template(group, NodeView(proposed, cluster.nodes[proposed.name].pods), cluster)]
+
     keys = tuple(sorted({*keys, INSTANCE_TYPE} - {HOSTNAME, ZONE}))
-    good = _ready_examples(group, keys) or _cached_examples(group)
+    examples = _ready_examples(group, keys) or _examples_before_simulation(group)
     if not group.nodes and group.zone:  # the groups of a pool differ only in their zones
-        of_pool = (other for other in groups if other.pool == group.pool)
-        good = [node for other in of_pool for node in _ready_examples(other, keys)]
-    good = [node for node in good if not _lacks_its_gpus(node)] or good
+        groups_of_pool = (other for other in groups if other.pool == group.pool)
+        examples = [node for other in groups_of_pool for node in _ready_examples(other, keys)]
+    # The next two filters are preferences: each is skipped if it would leave no node.
+    examples = [node for node in examples if not _lacks_its_gpus(node)] or examples
     # A simulated node has no conditions, and may not have its DaemonSet pods yet.
-    good = [node for node in good if node.node.readiness] or good
-    kinds: dict[object, Template] = {}
-    for node in good:
+    examples = [node for node in examples if node.node.readiness] or examples
+
+    template_by_kind: dict[object, Template] = {}
+    for node in examples:
         template = Template(group, node, cluster)
         taints = frozenset((t.key, t.value, t.effect) for t in permanent_taints(node.node))
         labels = tuple(map(node.labels.get, keys))
-        kinds.setdefault((template.zone, node.allocatable.get(CPU), taints, labels), template)
-    return sorted(
-        kinds.values(),
-        key=lambda each: (group.zones[each.zone], each.zone, each.like.allocatable.get(CPU, 0)),
-    )
+        kind = (template.zone, node.allocatable.get(CPU), taints, labels)
+        template_by_kind.setdefault(kind, template)
+
+    def emptiest_zone_first(template: Template) -> tuple[int, str, int]:
+        return group.zones[template.zone], template.zone, template.like.allocatable.get(CPU, 0)
+
+    return sorted(template_by_kind.values(), key=emptiest_zone_first)
 
 
 def _ready_examples(group: NodeGroup, keys: tuple[str, ...]) -> list[NodeView]:
-    """Return the first of each set of alike Ready nodes. Those that kschedx added come last."""
-    kinds = group.cluster.grouped(_kind_if_ready, keys).values()
-    views = (group.cluster.nodes[min(own)] for names in kinds if (own := group.nodes & names))
-    return sorted(views, key=lambda view: (OWN_LABEL in view.labels, view.name))
+    """Return one Ready, uncordoned node of each kind in the group.
+
+    Nodes that carry kschedx's own group label, such as simulated ones, come last.
+    """
+    examples = []
+    for names in group.cluster.grouped(_kind_if_ready, keys).values():
+        if names_in_group := group.nodes & names:
+            examples.append(group.cluster.nodes[min(names_in_group)])
+    return sorted(examples, key=lambda view: (OWN_LABEL in view.labels, view.name))
 
 
-def _cached_examples(group: NodeGroup) -> list[NodeView]:
-    """Return the nodes that only a simulation has closed, as they were. Upstream: nodeInfoCache."""
-    real = group.cluster.snapshot.as_read
-    views = group.cluster.nodes
-    nodes = filter(None, (real.get(Node, name) for name in sorted(group.nodes))) if real else ()
-    earlier = (NodeView(node, views[node.name].pods) for node in nodes)
-    return [view for view in earlier if _kind_if_ready((), view)]
+def _examples_before_simulation(group: NodeGroup) -> list[NodeView]:
+    """Return the group's nodes that were Ready and uncordoned before the simulation, as they were.
+
+    The real autoscaler remembers a group's template after the group's last good node is cordoned
+    or fails. Upstream: nodeInfoCache.
+    """
+    original_snapshot = group.cluster.snapshot.as_read
+    if not original_snapshot:
+        return []
+    nodes = filter(None, (original_snapshot.get(Node, name) for name in sorted(group.nodes)))
+    views = (NodeView(node, group.cluster.nodes[node.name].pods) for node in nodes)
+    return [view for view in views if _kind_if_ready((), view)]
 
 
 def _kind_if_ready(keys: tuple[str, ...], view: NodeView) -> list[Hashable]:
-    """Return all that `templates_of` reads of a node; nothing unless it is Ready and open."""
+    """Return a key that is equal for nodes which give the same template, in a list of one.
+
+    The list is empty if the node is not Ready or is cordoned. `ClusterView.grouped` indexes nodes
+    by such lists. The key must cover everything that `templates_of` reads of a node.
+    """
     node = view.node
     labels = tuple(map(view.labels.get, (ZONE, OWN_LABEL, *keys)))
     if node.readiness not in ("", "True") or node.spec.unschedulable:
@@ -165,5 +214,6 @@ def _kind_if_ready(keys: tuple[str, ...], view: NodeView) -> list[Hashable]:
 
 
 def _lacks_its_gpus(node: NodeView) -> bool:
+    """Return whether the node is labelled as having a GPU, but has none allocatable."""
     has_gpus = any(count and "gpu" in name for name, count in node.allocatable.items())
     return not has_gpus and not node.labels.keys().isdisjoint(GPU_MODEL_LABELS)

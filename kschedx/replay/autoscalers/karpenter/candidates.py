@@ -1,5 +1,9 @@
 """The rules that decide which pods and which NodePools Karpenter considers.
 
+Karpenter seeks nodes for unschedulable pods, and for the pods on nodes that are being deleted. It
+tries the usable NodePools in the order of their weight. A pod or NodePool that fails the checks
+here is left out before any instance type is looked at.
+
 Upstream: sigs.k8s.io/karpenter pkg/utils/pod/scheduling.go, pkg/utils/pdb/pdb.go,
 pkg/controllers/provisioning/provisioner.go (v1.15.0).
 """
@@ -24,15 +28,16 @@ from kschedx.replay.autoscalers.karpenter import upstream_messages as messages
 
 def skip_reason(node_pool: NodePool) -> str:
     """Return why a NodePool cannot create nodes for pending pods; empty if it can."""
-    if node_pool.spec.replicas is not None:
+    if node_pool.spec.replicas is not None:  # a static NodePool keeps a fixed number of nodes
         return messages.STATIC
     if node_pool.metadata.deletion_timestamp is not None:
         return messages.BEING_DELETED
     if node_pool.provider not in PROVIDERS:
         return messages.OTHER_PROVIDER
-    states = {condition.type: condition.status for condition in node_pool.status.conditions}
-    ready = states.get("Ready")  # older releases write fewer conditions
-    is_ready = all(states.get(each, ready) == "True" for each in READY_CONDITIONS)
+    status_by_type = {condition.type: condition.status for condition in node_pool.status.conditions}
+    # Older releases write fewer conditions. A missing one is assumed to have the status of Ready.
+    ready_status = status_by_type.get("Ready")
+    is_ready = all(status_by_type.get(name, ready_status) == "True" for name in READY_CONDITIONS)
     return "" if is_ready else messages.NOT_READY
 
 
@@ -48,11 +53,12 @@ def is_provisionable(pod: Pod) -> bool:
     The pod must be marked Unschedulable and have no assigned or nominated node. DaemonSet pods and
     static pods do not qualify.
     """
+    is_unschedulable = any(
+        condition.type == "PodScheduled" and condition.reason == "Unschedulable"
+        for condition in pod.status.conditions
+    )
     return (
-        any(
-            condition.type == "PodScheduled" and condition.reason == "Unschedulable"
-            for condition in pod.status.conditions
-        )
+        is_unschedulable
         and not pod.spec.node_name
         and not pod.status.nominated_node_name
         and not _owned_by(pod, "DaemonSet", "Node")
@@ -61,13 +67,15 @@ def is_provisionable(pod: Pod) -> bool:
 
 def is_reschedulable(pod: Pod, snapshot: Snapshot) -> bool:
     """Return whether the pod needs a new node when its current node is deleted."""
-    ends = pod.terminating and not _owned_by(pod, "StatefulSet")
-    if pod.terminal or ends or _owned_by(pod, "DaemonSet", "Node"):
+    if pod.terminal or _owned_by(pod, "DaemonSet", "Node"):  # a Node owns its static pods
         return False
     if pod.terminating:
-        return True
-    has_mark = DO_NOT_DISRUPT in pod.metadata.annotations
-    if has_mark and forbids_disruption(pod, latest_time(snapshot)):
+        # A StatefulSet creates the replacement only after the old pod is gone, so Karpenter plans
+        # for the old pod instead.
+        return _owned_by(pod, "StatefulSet")
+    # A pod that cannot be evicted stays where it is.
+    has_annotation = DO_NOT_DISRUPT in pod.metadata.annotations
+    if has_annotation and forbids_disruption(pod, latest_time(snapshot)):
         return False
     return not _eviction_is_blocked(pod, snapshot)
 
@@ -79,7 +87,9 @@ def _eviction_is_blocked(pod: Pod, snapshot: Snapshot) -> bool:
         for budget in snapshot.all(PodDisruptionBudget).values()
         if budget.namespace == pod.namespace and parse(budget.spec.selector).matches(pod.labels)
     ]
-    return len(budgets) > 1 or any(
+    if len(budgets) > 1:  # the eviction API refuses a pod that has several budgets
+        return True
+    return any(
         budget.spec.max_unavailable in (0, "0%") or budget.spec.min_available == "100%"
         for budget in budgets
     )

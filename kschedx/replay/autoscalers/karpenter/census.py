@@ -1,4 +1,10 @@
-"""What Karpenter's topology rules count on existing nodes. Passes share it, as few nodes differ."""
+"""Counts the existing pods and domains for Karpenter's topology spread and affinity rules.
+
+A rule such as "spread app=web over zones" must know the zones of all nodes (its *domains*), and the
+matching pods in each. A simulation replays Karpenter many times on clusters that differ in only a
+few nodes, so the results are cached for each node. A `StateNode` is Karpenter's record of a node
+with its pods. It is replaced by a new object whenever the node or its pods change.
+"""
 
 from collections.abc import Collection, Hashable, Iterable, Mapping
 from functools import partial
@@ -10,57 +16,71 @@ from kschedx.replay.autoscalers.karpenter.cluster_state import StateNodes
 from kschedx.replay.autoscalers.karpenter.state import StateNode
 from kschedx.replay.autoscalers.karpenter.topology_group import TopologyGroup
 
-_Counted = tuple[str, list[str]]
+_NodeMatches = tuple[str, list[str]]
 """The domain of a node, and the keys of its pods that a rule selects."""
 
 
 class Censuses:
-    """The domains and the pods of each rule, which are looked up again only on changed nodes."""
+    """A cache of each rule's domains and matching pods, which is updated only for changed nodes."""
 
     def __init__(self) -> None:
-        self._domains: dict[Hashable, Grouping[str, StateNode]] = {}
-        self._pods: dict[Hashable, Mapping[StateNode, _Counted]] = {}
+        self._domain_indexes: dict[Hashable, Grouping[str, StateNode]] = {}
+        self._matches_by_rule: dict[Hashable, Mapping[StateNode, _NodeMatches]] = {}
 
     def domains(self, rule: TopologyGroup, nodes: StateNodes) -> Collection[str]:
-        """Return the domains of all nodes that count. Most rules have the same."""
+        """Return the domains, such as zones, of all nodes that count for the rule."""
+        # Rules with the same topology key and node filter have the same domains.
         key = rule.label, rule.filter.key
-        if key not in self._domains:
-            self._domains[key] = Grouping(partial(_open_domain, rule))
-        return self._domains[key].of(nodes.by_id)
+        if key not in self._domain_indexes:
+            self._domain_indexes[key] = Grouping(partial(_domains_offered, rule))
+        return self._domain_indexes[key].of(nodes.by_id)
 
-    def pods(self, rule: TopologyGroup, nodes: StateNodes) -> Iterable[_Counted]:
+    def pods(self, rule: TopologyGroup, nodes: StateNodes) -> Iterable[_NodeMatches]:
+        """Return (domain, pod keys) for each node that counts for the rule and has matches."""
+        # `identity` alone is too coarse: like Karpenter, it equates some rules that differ.
         key = rule.identity(), rule.filter.key, repr(rule.raw_selector)
-        known = self._pods.get(key, {})
-        groups = nodes.grouped(_namespaces)
-        ids = set[str]().union(*(groups.get(name, ()) for name in rule.namespaces))
-        states = map(nodes.by_id.__getitem__, sorted(ids))
-        found = self._pods[key] = {each: known.get(each) or _count(rule, each) for each in states}
-        return (each for each in found.values() if each[1])
+        cached = self._matches_by_rule.get(key, {})
+        ids_by_namespace = nodes.grouped(_pod_namespaces)
+        node_ids = set[str]().union(*(ids_by_namespace.get(name, ()) for name in rule.namespaces))
+        states = map(nodes.by_id.__getitem__, sorted(node_ids))
+        matches = {state: cached.get(state) or _find_matching_pods(rule, state) for state in states}
+        self._matches_by_rule[key] = matches
+        return ((domain, pod_keys) for domain, pod_keys in matches.values() if pod_keys)
 
 
-def _namespaces(state: StateNode) -> Collection[str]:
+def _pod_namespaces(state: StateNode) -> Collection[str]:
     return state.pods_by_namespace.keys()
 
 
-def _domain(rule: TopologyGroup, state: StateNode) -> str | None:
-    if (node := state.node) is None:
+def _domain_of(rule: TopologyGroup, state: StateNode) -> str | None:
+    """Return the node's value of the rule's topology key; None if the node does not count."""
+    node = state.node
+    if node is None:  # only its NodeClaim exists so far
         return None
-    domain = node.labels.get(rule.label, node.name if rule.label == HOSTNAME else None)
+    # A node without a hostname label is identified by its name.
+    default = node.name if rule.label == HOSTNAME else None
+    domain = node.labels.get(rule.label, default)
     return domain if rule.filter.counts(node.spec.taints, state.node_requirements) else None
 
 
-def _open_domain(rule: TopologyGroup, state: StateNode) -> list[str]:
-    is_open = state.node and rule.label in state.node.labels and not state.is_being_deleted
-    return [domain] if is_open and (domain := _domain(rule, state)) is not None else []
+def _domains_offered(rule: TopologyGroup, state: StateNode) -> list[str]:
+    """Return the node's domain in a list; empty if the node does not count or is being deleted."""
+    if not state.node or rule.label not in state.node.labels or state.is_being_deleted:
+        return []
+    domain = _domain_of(rule, state)
+    return [] if domain is None else [domain]
 
 
-def _count(rule: TopologyGroup, state: StateNode) -> _Counted:
+def _find_matching_pods(rule: TopologyGroup, state: StateNode) -> _NodeMatches:
+    """Return the node's domain and its pods that the rule selects; ("", []) if none counts."""
+    # When Karpenter counts existing pods, a rule without a selector matches all of them.
+    # Upstream: TopologyListOptions.
     selector = EVERYTHING if rule.raw_selector is None else rule.selector
-    keys = [
+    pod_keys = [
         pod.key
         for namespace in rule.namespaces
         for pod in state.pods_by_namespace.get(namespace, ())
         if selector.matches(pod.labels) and not pod.terminating
     ]
-    domain = _domain(rule, state) if keys else None
-    return ("", []) if domain is None else (domain, keys)
+    domain = _domain_of(rule, state) if pod_keys else None
+    return ("", []) if domain is None else (domain, pod_keys)

@@ -1,5 +1,10 @@
 """The nodes that Karpenter tracks, kept up to date from one snapshot to the next.
 
+Karpenter pairs each Node with its NodeClaim by their provider ID, and the pair with its pods is a
+`StateNode`. A simulation replays Karpenter on many snapshots of a cluster that differ in only a few
+objects. `ClusterState` therefore rebuilds only the StateNodes that have changed, and the others
+keep whatever has been cached for them.
+
 Upstream: sigs.k8s.io/karpenter pkg/controllers/state/cluster.go (v1.15.0).
 """
 
@@ -27,29 +32,34 @@ class StateNodes(Record):
     """The nodes and launched NodeClaims at one moment."""
 
     by_id: Mapping[str, StateNode]
-    """The machines by provider ID, in no order."""
+    """The nodes by provider ID, in no particular order."""
     groupings: LazyDict[Any, Grouping[Any, StateNode]] = field(
         default_factory=lambda: LazyDict(Grouping)
     )
-    """The indexes, which the moments of one cluster share."""
+    """The indexes behind `grouped`. All `StateNodes` from one `ClusterState` share them."""
 
     def grouped(
         self, groups_of: Callable[[StateNode], Collection[G]]
     ) -> Mapping[G, AbstractSet[str]]:
+        """Return the nodes' provider IDs by group. `groups_of(node)` lists a node's groups."""
         return self.groupings[groups_of].of(self.by_id)
 
     def by_name(self, ids: Iterable[str]) -> list[StateNode]:
+        """Return the nodes with these provider IDs, sorted by name."""
         return sorted(map(self.by_id.__getitem__, sorted(ids)), key=attrgetter("name"))
 
     @property
     def starting(self) -> AbstractSet[str]:
+        """The provider IDs of the nodes that are not initialized yet."""
         return self.grouped(_is_initialized).get(False, frozenset())
 
     @property
     def being_deleted(self) -> AbstractSet[str]:
+        """The provider IDs of the nodes that are being deleted."""
         return self.grouped(_is_being_deleted).get(True, frozenset())
 
 
+# These two are for `StateNodes.grouped`, so they return the node's one group in a tuple.
 def _is_initialized(node: StateNode) -> tuple[bool]:
     return (node.initialized,)
 
@@ -59,7 +69,7 @@ def _is_being_deleted(node: StateNode) -> tuple[bool]:
 
 
 class _Index(Generic[T]):
-    """The objects of one kind by one of their fields, in the snapshot's order."""
+    """Looks up objects of one kind by the value of a field, such as pods by their node's name."""
 
     def __init__(self, value_of: Callable[[T], str]) -> None:
         self._value_of = value_of
@@ -67,16 +77,20 @@ class _Index(Generic[T]):
         self._order = KeyOrder()
         self._items: Mapping[str, T] = {}
 
-    def follow(self, items: Mapping[str, T]) -> set[str]:
-        """Switch to these objects, and return the values whose objects have changed."""
+    def switch_to(self, items: Mapping[str, T]) -> set[str]:
+        """Index `items` instead of the previous objects, and return the affected field values.
+
+        A value is affected if an object with that value was added, removed or changed.
+        """
         keys = changed_keys(self._items, items)
-        before = self._items
+        previous_items = self._items
         self._items = items
         charge_work(Units.NODE_OR_POD_PASSED * len(keys))
-        versions = (*map(before.get, keys), *map(items.get, keys))
-        return set(map(self._value_of, filter(None, versions)))
+        old_and_new = (*map(previous_items.get, keys), *map(items.get, keys))
+        return set(map(self._value_of, filter(None, old_and_new)))
 
     def all(self, value: str) -> list[T]:
+        """Return the objects whose field has this value, in the snapshot's order."""
         keys = self._grouping.of(self._items).get(value, ())
         return [self._items[key] for key in self._order.sort(keys, self._items)]
 
@@ -85,40 +99,50 @@ class _Index(Generic[T]):
 
 
 class ClusterState:
-    """The nodes of one snapshot after another. A node that has not changed keeps its StateNode."""
+    """Builds the `StateNodes` of successive snapshots. An unchanged node keeps its StateNode."""
 
     def __init__(self) -> None:
-        self._known = StateNodes({})
+        self._latest = StateNodes({})
         self._pods = _Index[Pod](attrgetter("spec.node_name"))
         self._claims = _Index[NodeClaim](attrgetter("status.provider_id"))
         self._nodes = _Index(_provider_id)
 
     def nodes(self, snapshot: Snapshot, pods: Mapping[str, Pod]) -> StateNodes:
-        """Return all nodes and launched NodeClaims with their pods, as Karpenter tracks them."""
+        """Return all nodes and launched NodeClaims with their pods, as Karpenter tracks them.
+
+        The pods are taken from `pods`, and not from the snapshot.
+        """
         nodes = snapshot.all(Node)
-        ids = self._nodes.follow(nodes) | self._claims.follow(snapshot.all(NodeClaim))
-        ids.update(_provider_id(nodes[name]) for name in self._pods.follow(pods) if name in nodes)
-        changed = {}
-        for key in sorted(ids - {""}):
-            node = self._nodes.last(key)
-            claim = self._claims.last(key)
-            there = self._pods.all(node.name) if node else ()
+        changed_ids = self._nodes.switch_to(nodes) | self._claims.switch_to(snapshot.all(NodeClaim))
+        for node_name in self._pods.switch_to(pods):
+            if node_name in nodes:
+                changed_ids.add(_provider_id(nodes[node_name]))
+
+        rebuilt = {}
+        # The empty ID belongs to nodes that are not tracked yet and to NodeClaims not launched yet.
+        for provider_id in sorted(changed_ids - {""}):
+            node = self._nodes.last(provider_id)
+            claim = self._claims.last(provider_id)
+            node_pods = self._pods.all(node.name) if node else ()
             if node or claim:
-                changed[key] = StateNode(node, claim, [pod for pod in there if not pod.terminal])
-        by_id = updated_mapping(self._known.by_id, changed, ids - changed.keys())
-        self._known = replace(self._known, by_id=by_id)
-        return self._known
+                active_pods = [pod for pod in node_pods if not pod.terminal]
+                rebuilt[provider_id] = StateNode(node, claim, active_pods)
+        removed_ids = changed_ids - rebuilt.keys()
+        by_id = updated_mapping(self._latest.by_id, rebuilt, removed_ids)
+        self._latest = replace(self._latest, by_id=by_id)
+        return self._latest
 
     @property
     def pods_without_node(self) -> Sequence[Pod]:
-        """Those of the pods of the last call of `nodes`."""
+        """The pods without a `nodeName`, among those passed to the last call of `nodes`."""
         return self._pods.all("")
 
 
 def _provider_id(node: Node) -> str:
-    """Return what Karpenter tracks a node by; "" if it does not track it yet."""
+    """Return the ID by which Karpenter tracks a node; "" if it does not track the node yet."""
     labels = node.metadata.labels
-    starting = not labels.get(INSTANCE_TYPE) and not labels.get(INITIALIZED)
-    if labels.get(NODE_POOL) and (not node.spec.provider_id or starting):
+    awaits_labels = not labels.get(INSTANCE_TYPE) and not labels.get(INITIALIZED)
+    # Karpenter waits until a node of its own has a provider ID and its instance type label.
+    if labels.get(NODE_POOL) and (not node.spec.provider_id or awaits_labels):
         return ""
     return node.spec.provider_id or node.name

@@ -1,5 +1,9 @@
 """Checks whether the label requirements of a pod are compatible with those of a node.
 
+A node that Karpenter has not launched yet has no fixed labels, only requirements such as "zone in
+(a, b)". It suits a pod that requires "zone in (b, c)", because both allow zone b. So both sides are
+given as `Requirements`: the set of allowed values for each label key.
+
 Upstream: sigs.k8s.io/karpenter pkg/scheduling/requirements.go Compatible, Intersects (v1.15.0).
 """
 
@@ -12,22 +16,26 @@ from kschedx.replay.autoscalers.karpenter.requirements import KarpenterRequireme
 
 def clash(node: Requirements, pod: Requirements) -> Clashes | None:
     """Return the labels on which the node's and the pod's requirements conflict, or None."""
-    found = sorted((Clash(key, pod[key], node[key]) for key in _conflicts(node, pod)), key=str)
-    return Clashes(tuple(found)) if found else None
+    clashes = sorted(
+        (Clash(key, pod[key], node[key]) for key in _conflicting_keys(node, pod)), key=str
+    )
+    return Clashes(tuple(clashes)) if clashes else None
 
 
 def are_compatible(node: Requirements, pod: Requirements) -> bool:
     """Return whether some value satisfies both sides, for each label that both mention."""
-    return next(_conflicts(node, pod), None) is None
+    return next(_conflicting_keys(node, pod), None) is None
 
 
-def _conflicts(node: Requirements, pod: Requirements) -> Iterator[str]:
+def _conflicting_keys(node: Requirements, pod: Requirements) -> Iterator[str]:
+    """Yield the keys of the labels that both sides mention, and on which they cannot agree."""
     for key in node.keys() & pod.keys():
-        one = node[key]
-        other = pod[key]
-        if one is other or one.intersects(other):
+        offered = node[key]
+        wanted = pod[key]
+        if offered is wanted or offered.intersects(wanted):
             continue
-        if not (_accepts_absence(one) and _accepts_absence(other)):
+        # Without a common value, both sides may still be satisfied by a node without the label.
+        if not (_accepts_absence(offered) and _accepts_absence(wanted)):
             yield key
 
 
@@ -36,13 +44,14 @@ def _accepts_absence(requirement: KarpenterRequirement) -> bool:
 
 
 def is_met(node: Requirements, pod: Requirements, well_known: Collection[str] = ()) -> bool:
-    """Return whether `mismatch` finds nothing, without the work of saying what it finds."""
+    """Return whether the node meets the pod's requirements, as `mismatch` judges it but faster."""
     return _unknown_label(node, pod, well_known) is None and are_compatible(node, pod)
 
 
 def _unknown_label(
     node: Requirements, pod: Requirements, well_known: Collection[str]
 ) -> str | None:
+    """Return a label that the pod needs but the node cannot have; None if there is none."""
     for key, requirement in pod.items():
         if key not in node and not _accepts_absence(requirement) and key not in well_known:
             return key

@@ -1,5 +1,9 @@
 """The overhead of DaemonSet pods on the nodes that Karpenter creates.
 
+A new node must have room for its DaemonSet pods as well as for the pending pods. Which DaemonSets
+run on it can depend on its instance type: a GPU driver may select only GPU types, for example. So a
+NodePool's instance types ("machines") are split into groups that run the same DaemonSets.
+
 Upstream: sigs.k8s.io/karpenter pkg/utils/daemonset/daemonset.go,
 pkg/controllers/provisioning/{provisioner,scheduling/scheduler}.go (v1.15.0),
 buildDaemonOverheadGroups.
@@ -48,87 +52,118 @@ class DaemonPods:
         node_pool: NodePool,
         requirements: Requirements,
         machines: Sequence[ParsedInstanceType],
-        market: InstanceTypeFilter,
+        type_filter: InstanceTypeFilter,
     ) -> tuple[DaemonOverheadGroup, ...]:
-        """Group the NodePool's instance types by the set of DaemonSets that would run on them."""
+        """Group the NodePool's instance types by the set of DaemonSets that would run on them.
+
+        `requirements` are the NodePool's requirements on node labels.
+        """
         taints = node_pool.spec.template.spec.taints
-        labels = well_known_labels(node_pool.provider)
+        well_known = well_known_labels(node_pool.provider)
 
         def types_for(pod: Pod) -> Collection[ParsedInstanceType]:
-            wanted = of_pod(pod, preferences=False)
-            return (
-                market.compatible_types(wanted)[0] if is_met(requirements, wanted, labels) else ()
-            )
+            pod_requirements = of_pod(pod, preferences=False)
+            if not is_met(requirements, pod_requirements, well_known):
+                return ()
+            with_matching_labels, _ = type_filter.compatible_types(pod_requirements)
+            return with_matching_labels
 
-        running: dict[ParsedInstanceType, list[int]] = {machine: [] for machine in machines}
+        # Pods are referred to by their index in `_pods`, because the steps below replace them.
+        daemons_by_type: dict[ParsedInstanceType, list[int]] = {machine: [] for machine in machines}
         for index in range(len(self._pods)):
-            if not untolerated_taints(taints, self._add_toleration(index).spec.tolerations):
-                for machine in self._runs_on(index, machines, types_for):
-                    running[machine].append(index)
-        by_daemons: dict[tuple[int, ...], list[ParsedInstanceType]] = {}
-        for machine, indexes in running.items():
-            by_daemons.setdefault(tuple(indexes), []).append(machine)
+            pod = self._tolerate_prefer_no_schedule(index)
+            if untolerated_taints(taints, pod.spec.tolerations):
+                continue
+            for machine in self._types_that_run_pod(index, machines, types_for):
+                daemons_by_type[machine].append(index)
+
+        types_by_daemons: dict[tuple[int, ...], list[ParsedInstanceType]] = {}
+        for machine, indexes in daemons_by_type.items():
+            types_by_daemons.setdefault(tuple(indexes), []).append(machine)
         return tuple(
             DaemonOverheadGroup.of(types, [self._pods[index] for index in indexes])
-            for indexes, types in by_daemons.items()
+            for indexes, types in types_by_daemons.items()
         )
 
-    def _add_toleration(self, index: int) -> Pod:
+    def _tolerate_prefer_no_schedule(self, index: int) -> Pod:
+        """Make the pod at `index` tolerate all PreferNoSchedule taints, and return it.
+
+        Karpenter treats those taints as obstacles, but they never keep a DaemonSet off a node.
+        """
         pod = self._pods[index]
         if ANY_PREFERENCE not in pod.spec.tolerations:
             pod = pod.with_spec(tolerations=(*pod.spec.tolerations, ANY_PREFERENCE))
             self._pods[index] = pod
         return pod
 
-    def _runs_on(
+    def _types_that_run_pod(
         self,
         index: int,
         machines: Iterable[ParsedInstanceType],
         types_for: Callable[[Pod], Collection[ParsedInstanceType]],
     ) -> Iterator[ParsedInstanceType]:
-        suit = types_for(self._pods[index])
+        """Yield the instance types on which the pod at `index` would run.
+
+        `types_for(pod)` returns the types that match the first node affinity term of a pod.
+        """
+        matching_types = types_for(self._pods[index])
         for machine in machines:
-            while machine not in suit and (relaxed := without_first_term(self._pods[index])):
-                self._pods[index], suit = relaxed, types_for(relaxed)
-            if machine in suit:
+            while machine not in matching_types:
+                relaxed = without_first_term(self._pods[index])
+                if relaxed is None:
+                    break
+                self._pods[index] = relaxed  # the bug that the class's docstring describes
+                matching_types = types_for(relaxed)
+            if machine in matching_types:
                 yield machine
 
     @cached_property
     def _requests(self) -> list[tuple[Pod, Requirements, ResourceAmounts]]:
-        """Each pod with what it asks of a node, once `groups` has seen all NodePools."""
+        """Each pod with its label requirements and resource requests.
+
+        `groups` changes the pods, so this must be read only after `groups` has seen all NodePools.
+        """
         return [(pod, of_pod(pod, preferences=False), room.requests_of(pod)) for pod in self._pods]
 
     def overhead_on(self, node: StateNode) -> dict[str, int]:
         """Return the total requests of the DaemonSet pods that should run on the node."""
-        return room.total(
-            *(
-                needs
-                for pod, wanted, needs in self._requests
-                if not untolerated_taints(node.taints, pod.spec.tolerations)
-                and is_met(node.requirements, wanted)
-            )
-        )
+        expected_requests = []
+        for pod, requirements, requests in self._requests:
+            is_tolerated = not untolerated_taints(node.taints, pod.spec.tolerations)
+            if is_tolerated and is_met(node.requirements, requirements):
+                expected_requests.append(requests)
+        return room.total(*expected_requests)
 
 
 def daemon_pods_of(snapshot: Snapshot) -> list[Pod]:
-    """Return one pod for each DaemonSet: its newest, or else one from its template."""
+    """Return one pod for each DaemonSet: its newest, or else one from its template.
+
+    Pods with resource claims are left out, as Karpenter does not support Dynamic Resource
+    Allocation.
+    """
     daemon_sets = snapshot.all(DaemonSet).values()
-    by_owner = _newest_pods(snapshot.all(Pod))
-    pods = (_pod_of(item, by_owner.get(item.metadata.uid)) for item in daemon_sets)
+    newest_pods = _newest_pods(snapshot.all(Pod))
+    pods = (
+        _representative_pod(daemon_set, newest_pods.get(daemon_set.metadata.uid))
+        for daemon_set in daemon_sets
+    )
     return [pod for pod in pods if not pod.spec.resource_claims]
 
 
 def _newest_pods(pods: Mapping[str, Pod]) -> Mapping[str, Pod]:
     """Return the newest pod of each DaemonSet, by the DaemonSet's uid."""
     if not isinstance(pods, Overlay):
-        return _newest_as_read(pods)
-    known = _newest_as_read(pods.base).values()
-    are_kept = all(pods.get(pod.key) is pod for pod in known)
-    return _newest_among((*known, *pods.changed.values()) if are_kept else pods.values())
+        return _newest_among_cached(pods)
+    # An Overlay is a base mapping plus a few changes. If the newest pods of the base are still
+    # there, only a changed pod can be newer, and the other pods need no look.
+    newest_in_base = _newest_among_cached(pods.base).values()
+    if all(pods.get(pod.key) is pod for pod in newest_in_base):
+        return _newest_among((*newest_in_base, *pods.changed.values()))
+    return _newest_among(pods.values())
 
 
 @cached_for_last
-def _newest_as_read(pods: Mapping[str, Pod]) -> Mapping[str, Pod]:
+def _newest_among_cached(pods: Mapping[str, Pod]) -> Mapping[str, Pod]:
     return _newest_among(pods.values())
 
 
@@ -146,18 +181,22 @@ def _creation_time(pod: Pod) -> str:
     return pod.metadata.creation_timestamp or ""
 
 
-def _pod_of(daemon_set: DaemonSet, running: Pod | None) -> Pod:
+def _representative_pod(daemon_set: DaemonSet, running: Pod | None) -> Pod:
     """Return the DaemonSet's running pod if one is given, or else a pod from its template.
 
-    In both cases the pod gets the template's required node affinity.
+    In both cases the pod gets the template's required node affinity. The DaemonSet controller has
+    replaced that of a running pod by one that selects only the pod's own node.
     """
     template = daemon_set.spec.template.spec
-    pod = running or Pod(
-        metadata=ObjectMeta(name=daemon_set.name, namespace=daemon_set.namespace), spec=template
-    ).with_containers(default_requests_to_limits)
-    wanted = template.node_affinity
-    if wanted is None or wanted.required is None:
+    pod = running
+    if pod is None:
+        metadata = ObjectMeta(name=daemon_set.name, namespace=daemon_set.namespace)
+        # The API server defaults requests to limits in pods, but not in templates.
+        pod = Pod(metadata=metadata, spec=template).with_containers(default_requests_to_limits)
+    template_affinity = template.node_affinity
+    if template_affinity is None or template_affinity.required is None:
         return pod
     affinity = pod.spec.affinity or Affinity()
-    nodes = replace(affinity.node_affinity or NodeAffinity(), required=wanted.required)
-    return pod.with_spec(affinity=replace(affinity, node_affinity=nodes))
+    node_affinity = affinity.node_affinity or NodeAffinity()
+    node_affinity = replace(node_affinity, required=template_affinity.required)
+    return pod.with_spec(affinity=replace(affinity, node_affinity=node_affinity))

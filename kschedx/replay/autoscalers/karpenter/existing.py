@@ -1,11 +1,14 @@
 """A node that exists or is starting, with the pods that one provisioning pass assigns to it.
 
+In a *provisioning pass*, Karpenter seeks a place for every pending pod. Before it plans a new node
+for a pod, it checks with its own model of the scheduler whether the pod fits an existing or
+starting node. If it believes so, it launches nothing. This module is that check.
+
 Upstream: sigs.k8s.io/karpenter pkg/controllers/provisioning/scheduling/existingnode.go (v1.15.0).
 """
 
 from collections.abc import Collection, Hashable, Iterable, Mapping
 from functools import reduce
-from itertools import chain
 
 from kschedx.base.caching import LazyDict
 from kschedx.base.record import Record, cached_property
@@ -53,7 +56,7 @@ class SharedByExisting(Record):
 class ExistingNode:
     """An existing or starting node, with the pods assigned to it in this provisioning pass.
 
-    It is asked only about pods that tolerate its taints. Most facts are computed on first use.
+    It does not check taints: `ExistingNodes.candidates` has done that before a pod is tried here.
     """
 
     def __init__(self, source: StateNode, shared: SharedByExisting) -> None:
@@ -73,10 +76,10 @@ class ExistingNode:
 
     @cached_property
     def _room(self) -> ResourceAmounts:
-        """The free resources, less those of the DaemonSet pods that are not running yet."""
-        running = self.source.taken_by_daemons
+        """The free resources, minus the requests of DaemonSet pods that are not running yet."""
+        running_daemons = self.source.taken_by_daemons
         still_to_come = {
-            name: max(0, value - running.get(name, 0))
+            name: max(0, value - running_daemons.get(name, 0))
             for name, value in self._shared.daemon_pods.overhead_on(self.source).items()
         }
         return room.subtract(self.source.free, still_to_come)
@@ -92,16 +95,26 @@ class ExistingNode:
 
     @cached_property
     def _volume_limits(self) -> Mapping[str, int | None]:
+        """The number of volumes that each CSI driver can attach; None means no limit.
+
+        The limits in the node's CSINode override those of its instance type. A starting node may
+        have no CSINode yet.
+        """
         node = self.source.node
         labels = self.source.labels
         shared = self._shared
         pool = labels.get(NODE_POOL, "")
-        sold = shared.market.sold_to(pool) if pool in shared.node_pools else ()
-        assumed = (m.volume_limits for m in reversed(sold) if m.name == labels.get(INSTANCE_TYPE))
-        published = attachment_limits(node.name, shared.snapshot) if node is not None else {}
-        return {**next(assumed, {}), **published}
+        pool_types = shared.market.sold_to(pool) if pool in shared.node_pools else ()
+        limits_of_type = (
+            machine.volume_limits
+            for machine in reversed(pool_types)
+            if machine.name == labels.get(INSTANCE_TYPE)
+        )
+        csi_node_limits = attachment_limits(node.name, shared.snapshot) if node is not None else {}
+        return {**next(limits_of_type, {}), **csi_node_limits}
 
     def try_add(self, request: PodToProvision) -> bool:
+        """Assign the pod to this node if it fits, and return whether it does."""
         requirements = self._requirements_with(request)
         if requirements is None:
             return False
@@ -129,73 +142,88 @@ class ExistingNode:
             or self._ports.conflict(pod)
         ):
             return None
-        base = intersect_requirements(self._requirements, request.requirements.values())
-        for places in request.volume_requirements:
-            if not is_met(base, places):
+        with_pod = intersect_requirements(self._requirements, request.requirements.values())
+        # The pod's volumes may allow several places, such as zones. The first that works is taken.
+        for volume_option in request.volume_requirements:
+            if not is_met(with_pod, volume_option):
                 continue
-            here = intersect_requirements(base, places.values())
-            domains = self._topology.narrow(pod, self.taints, request.strict, here)
-            if isinstance(domains, dict) and is_met(here, domains):
-                return intersect_requirements(here, domains.values())
+            with_volumes = intersect_requirements(with_pod, volume_option.values())
+            # `narrow` applies spread and affinity rules. It returns a refusal if one fails.
+            narrowed = self._topology.narrow(pod, self.taints, request.strict, with_volumes)
+            if isinstance(narrowed, dict) and is_met(with_volumes, narrowed):
+                return intersect_requirements(with_volumes, narrowed.values())
         return None
 
     def _too_many_volumes(self, request: PodToProvision) -> bool:
         volumes = merge_claims(self._volumes, request.volumes)
-        return any(
-            (limit := self._volume_limits.get(driver)) is not None and len(claims) > limit
-            for driver, claims in volumes.items()
-        )
+        for driver, claims in volumes.items():
+            limit = self._volume_limits.get(driver)
+            if limit is not None and len(claims) > limit:
+                return True
+        return False
 
 
 class ExistingNodes:
-    """The nodes of one provisioning pass. Only those that a pod may get are looked at."""
+    """All existing nodes of one provisioning pass.
+
+    An `ExistingNode` is created only when the node becomes a candidate for some pod.
+    """
 
     def __init__(self, nodes: StateNodes, shared: SharedByExisting) -> None:
         self._nodes = nodes
-        self._used = LazyDict[StateNode, ExistingNode](lambda node: ExistingNode(node, shared))
-        self._candidates: dict[Hashable, list[ExistingNode]] = {}
+        self._created = LazyDict[StateNode, ExistingNode](lambda node: ExistingNode(node, shared))
+        self._candidate_cache: dict[Hashable, list[ExistingNode]] = {}
 
     def candidates(self, request: PodToProvision) -> list[ExistingNode]:
-        """Return the nodes whose taints and labels suit the pod, and that had its cpu free."""
+        """Return the nodes on which it is worth trying the pod, in the order to try them.
+
+        Their taints and labels suit the pod, and they had enough free cpu when the pass began.
+        """
         tolerations = request.pod.spec.tolerations
-        wanted = request.requirements
+        requirements = request.requirements
         cpu_milli = request.needs.get(CPU, 0)
-        key = tolerations, tuple(wanted.values()), cpu_milli
-        if key not in self._candidates:
-            groups = self._nodes.grouped(_Likeness(tuple(sorted(wanted))))
-            charge_work(Units.NODE_OR_POD_PASSED * len(groups))
-            suiting = (
-                ids
-                for (free, taints, labels), ids in groups.items()
-                if free >= cpu_milli
-                and not untolerated_taints(taints, tolerations)
-                and are_compatible({each.key: each for each in labels}, wanted)
-            )
-            self._candidates[key] = self._sorted(
-                map(self._nodes.by_id.__getitem__, sorted(chain(*suiting)))
-            )
-        return self._candidates[key]
+        key = tolerations, tuple(requirements.values()), cpu_milli
+        if key in self._candidate_cache:
+            return self._candidate_cache[key]
+
+        # Nodes with the same profile are checked only once.
+        ids_by_profile = self._nodes.grouped(_NodeProfiler(tuple(sorted(requirements))))
+        charge_work(Units.NODE_OR_POD_PASSED * len(ids_by_profile))
+        suitable_ids: list[str] = []
+        for (free_cpu_milli, taints, labels), ids in ids_by_profile.items():
+            if free_cpu_milli < cpu_milli or untolerated_taints(taints, tolerations):
+                continue
+            if are_compatible({label.key: label for label in labels}, requirements):
+                suitable_ids.extend(ids)
+        suitable_nodes = map(self._nodes.by_id.__getitem__, sorted(suitable_ids))
+        self._candidate_cache[key] = self._in_trial_order(suitable_nodes)
+        return self._candidate_cache[key]
 
     @property
     def pods(self) -> dict[str, tuple[Pod, ...]]:
         """The pods that the pass has assigned, by node name."""
-        used = self._sorted(source for source, node in self._used.items() if node.pods)
-        return {node.name: tuple(node.pods) for node in used}
+        with_pods = (source for source, node in self._created.items() if node.pods)
+        return {node.name: tuple(node.pods) for node in self._in_trial_order(with_pods)}
 
-    def _sorted(self, nodes: Iterable[StateNode]) -> list[ExistingNode]:
+    def _in_trial_order(self, nodes: Iterable[StateNode]) -> list[ExistingNode]:
         """Sort nodes as Karpenter tries them: initialized nodes first, then by name."""
         ordered = sorted(nodes, key=lambda node: (not node.initialized, node.name))
-        return [self._used[node] for node in ordered]
+        return [self._created[node] for node in ordered]
 
 
-_Like = tuple[int, tuple[Taint, ...], tuple[KarpenterRequirement, ...]]
+_NodeProfile = tuple[int, tuple[Taint, ...], tuple[KarpenterRequirement, ...]]
+"""A node's free millicores, its taints, and those of its labels that a pod asks about."""
 
 
-class _Likeness(Record):
-    """Groups nodes by their free cpu, their taints and some of their labels."""
+class _NodeProfiler(Record):
+    """A function for `StateNodes.grouped` that groups nodes by their `_NodeProfile`.
 
-    keys: tuple[str, ...]
+    It is a record so that instances with the same label keys are equal, and share one index. A node
+    that is being deleted is in no group.
+    """
 
-    def __call__(self, node: StateNode) -> list[_Like]:
-        labels = tuple(filter(None, map(node.requirements_with_host.get, self.keys)))
+    label_keys: tuple[str, ...]
+
+    def __call__(self, node: StateNode) -> list[_NodeProfile]:
+        labels = tuple(filter(None, map(node.requirements_with_host.get, self.label_keys)))
         return [] if node.is_being_deleted else [(node.free_cpu_milli, node.taints, labels)]

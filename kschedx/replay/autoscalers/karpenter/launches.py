@@ -1,4 +1,9 @@
-"""What Karpenter has begun or failed at, as its conditions and events show it.
+"""Finds out from conditions and events whether Karpenter's launches of instances are failing.
+
+A replay may show that Karpenter would add a node for a pod, and yet no node comes. There are two
+kinds of trouble. A NodePool is *sold out* if the cloud keeps refusing its launches for lack of
+capacity or quota. It has a *failure* if launches end in another error, or if the instances never
+join the cluster.
 
 Upstream: sigs.k8s.io/karpenter pkg/controllers/nodeclaim/lifecycle/{launch,liveness,events}.go,
 pkg/controllers/provisioning/scheduling/events.go (v1.15.0).
@@ -33,24 +38,30 @@ from kschedx.replay.autoscalers.karpenter.requirements import anything
 from kschedx.replay.autoscalers.reasons import Reason, Why
 
 _MIN_REFUSALS: Final = 2
-"""One refusal is usual: Karpenter then tries the pool's other offerings."""
-_MAX_AGE_SECONDS: Final = 600
-"""Karpenter tries a refused offering again after 3 minutes, so an older refusal is over."""
+"""How many refusals in a row count as trouble. After one, Karpenter tries other offerings."""
+_MAX_EVENT_AGE_SECONDS: Final = 600
+"""The age after which a refusal is ignored.
+
+Karpenter retries a refused offering after 3 minutes, so a lasting shortage causes newer events.
+"""
 _LAUNCHED: Final = "Launched"
-_NOT_TRIED: Final = "AwaitingReconciliation"
+_AWAITING_RECONCILIATION: Final = "AwaitingReconciliation"
+"""The reason of a NodeClaim's condition that Karpenter has not worked on yet."""
 
 
 class SoldOut(Record):
     """The cloud has refused the latest launches of a NodePool, one after the other."""
 
     capacity_types: tuple[str, ...]
+    """The capacity types that count as unavailable: "spot", "on-demand" or both."""
     launches: int
+    """The number of refused launches."""
     error: str
-    """The known words of the cloud's error; empty if there are none."""
+    """The phrase about quota or capacity in the cloud's error; empty if none is recognized."""
 
 
 class Launches(Record, dict=True):
-    """The launches in the cluster as it was read. No fix and no simulation changes them."""
+    """Karpenter's recent launches in the real cluster. Simulated changes do not affect them."""
 
     snapshot: Snapshot
 
@@ -58,115 +69,141 @@ class Launches(Record, dict=True):
     def sold_out(self) -> Mapping[str, SoldOut]:
         """The NodePools that get no instance of some capacity type now, by name."""
         pools = self.snapshot.all(NodePool).items()
-        return {name: found for name, pool in pools if (found := self._sold_out(pool))}
+        return {name: shortage for name, pool in pools if (shortage := self._find_sold_out(pool))}
 
-    def _refusals(self, pool: NodePool) -> tuple[Reported, ...]:
-        """Return the cloud's refusals since the pool's last launch, if they repeat and go on."""
-        launched = (claim for claim in self._claims(pool) if claim.status.provider_id)
-        last = max(map(_creation, launched), default="")
+    def _ongoing_refusals(self, pool: NodePool) -> tuple[Reported, ...]:
+        """Return the cloud's refusals since the pool's last successful launch, newest first.
+
+        The result is empty if there are too few of them, or if even the newest is old.
+        """
+        launched = (claim for claim in self._claims_of(pool) if claim.status.provider_id)
+        last_launch_time = max(map(_creation_time, launched), default="")
         events = events_of(self.snapshot, pool, NO_CAPACITY)
-        refusals = tuple(takewhile(lambda event: event.seen_at > last, events))
-        return refusals if len(refusals) >= _MIN_REFUSALS and self._is_recent(refusals[0]) else ()
+        refusals = tuple(takewhile(lambda event: event.seen_at > last_launch_time, events))
+        if len(refusals) < _MIN_REFUSALS or not self._is_recent(refusals[0]):
+            return ()
+        return refusals
 
-    def failure_for(self, key: str, pool_name: str) -> Reason | None:
-        """Return why a NodePool's launches fail for all pods, or for the one with this key."""
+    def failure_for(self, pod_key: str, pool_name: str) -> Reason | None:
+        """Return why the NodePool's launches fail for this pod or for all; None if they do not."""
         if pool_name in self.failures:
             return self.failures[pool_name]
         pool = self.snapshot.get(NodePool, pool_name)
-        claim = self.nominated_claim(key)
-        is_gone = claim.rpartition("-")[0] == pool_name and not self.snapshot.get(NodeClaim, claim)
-        if not (pool and is_gone) or pool_name in self.sold_out:
+        claim_name = self.nominated_claim(pod_key)
+        # A NodeClaim is named "<NodePool>-<suffix>". Karpenter deletes it if its launch is refused.
+        is_of_pool = claim_name.rpartition("-")[0] == pool_name
+        claim_is_gone = is_of_pool and not self.snapshot.get(NodeClaim, claim_name)
+        if not pool or not claim_is_gone or pool_name in self.sold_out:
             return None
-        refusals = self._refusals(pool)
-        return (
-            Why.LAUNCHES_FAILED.of(pool=pool_name, error=_error(refusals[0])) if refusals else None
-        )
+        refusals = self._ongoing_refusals(pool)
+        if not refusals:
+            return None
+        return Why.LAUNCHES_FAILED.of(pool=pool_name, error=_error_phrase(refusals[0]))
 
-    def _sold_out(self, pool: NodePool) -> SoldOut | None:
-        if not (refusals := self._refusals(pool)):
+    def _find_sold_out(self, pool: NodePool) -> SoldOut | None:
+        """Return which capacity types the NodePool cannot get; None if it is not sold out."""
+        if not (refusals := self._ongoing_refusals(pool)):
             return None
         requirement = template_requirements(pool).get(CAPACITY_TYPE, anything(CAPACITY_TYPE))
         allowed = tuple(filter(requirement.allows, (SPOT, ON_DEMAND)))
+        # The refusals may concern only one pod's rare instance type. So a NodePool that is not
+        # limited to spot is sold out only if Karpenter also reports that it has no offering left.
         if allowed != (SPOT,) and not self._is_recent(latest_event(self.snapshot, pool, NO_TYPES)):
-            return None  # the refusals may be those of one pod's rare instance type
-        # With --with, the NodePool may allow more than the one that has failed.
-        is_spot = self.snapshot.has_what_if_changes and refusals[0].phrase(Meaning.NO_SPOT)
-        return SoldOut((SPOT,) if is_spot else allowed, len(refusals), _error(refusals[0]))
+            return None
+        # The user's `--with` file may have added on-demand to a NodePool that ran out of spot.
+        only_spot_failed = self.snapshot.has_what_if_changes and refusals[0].phrase(Meaning.NO_SPOT)
+        return SoldOut(
+            (SPOT,) if only_spot_failed else allowed, len(refusals), _error_phrase(refusals[0])
+        )
 
     def _is_recent(self, event: Reported | None) -> bool:
-        return event is not None and (event.age(self._calendar) or 0) <= _MAX_AGE_SECONDS
+        return event is not None and (event.age(self._calendar) or 0) <= _MAX_EVENT_AGE_SECONDS
 
     @cached_property
     def _calendar(self) -> Calendar:
         return Calendar.of(self.snapshot)
 
-    def _claims(self, pool: NodePool) -> Iterator[NodeClaim]:
+    def _claims_of(self, pool: NodePool) -> Iterator[NodeClaim]:
         claims = self.snapshot.all(NodeClaim).values()
         return (claim for claim in claims if claim.metadata.labels.get(NODE_POOL) == pool.name)
 
-    def without_sold_out(self, snapshot: Snapshot, but: str = "") -> Snapshot:
-        """Return the snapshot in which NodePools exclude the capacity types that are sold out."""
-        pools = [
-            pool.with_requirements(
-                *pool.requirements, FlexibleRequirement(CAPACITY_TYPE, NOT_IN, each.capacity_types)
-            )
-            for name, each in self.sold_out.items()
-            if name != but and (pool := snapshot.get(NodePool, name))
-        ]
-        return snapshot.with_objects(pools) if pools else snapshot
+    def without_sold_out(self, snapshot: Snapshot, except_pool: str = "") -> Snapshot:
+        """Return the snapshot with NodePools changed to exclude their sold-out capacity types.
+
+        The NodePool named `except_pool` is left as it is.
+        """
+        narrowed_pools = []
+        for name, shortage in self.sold_out.items():
+            if name != except_pool and (pool := snapshot.get(NodePool, name)):
+                exclusion = FlexibleRequirement(CAPACITY_TYPE, NOT_IN, shortage.capacity_types)
+                narrowed_pools.append(pool.with_requirements(*pool.requirements, exclusion))
+        return snapshot.with_objects(narrowed_pools) if narrowed_pools else snapshot
 
     @cached_property
     def failures(self) -> Mapping[str, Reason]:
-        """Why the latest instances of a NodePool have not become nodes, by its name."""
+        """Why a NodePool's latest instances have not become nodes, for each failing NodePool."""
         pools = self.snapshot.all(NodePool).items()
-        return {name: found for name, pool in pools if (found := self._failure(pool))}
+        return {name: reason for name, pool in pools if (reason := self._find_failure(pool))}
 
-    def _failure(self, pool: NodePool) -> Reason | None:
+    def _find_failure(self, pool: NodePool) -> Reason | None:
+        """Return the failure that the NodePool or its newest NodeClaim reports, or None."""
         health = next((c for c in pool.status.conditions if c.type == REGISTRATION_HEALTHY), None)
         if health and health.status == "False" and not self._has_recovered(pool, health):
-            never_joined = health.reason == REGISTRATION_FAILED
-            return Why.NEVER_JOINED.of(pool=pool.name) if never_joined else _failed(pool, health)
-        newest = max(self._claims(pool), key=_creation, default=None)
-        if newest is None or newest.status.provider_id:
+            if health.reason == REGISTRATION_FAILED:
+                return Why.NEVER_JOINED.of(pool=pool.name)
+            return _launch_failure(pool, health)
+        newest_claim = max(self._claims_of(pool), key=_creation_time, default=None)
+        if newest_claim is None or newest_claim.status.provider_id:  # launched claims have an ID
             return None
-        launch = _condition(newest.status.conditions, _LAUNCHED)
-        is_failing = launch.status != "True" and launch.reason not in ("", _NOT_TRIED)
-        return _failed(pool, launch) if is_failing else None
+        launch = _find_condition(newest_claim.status.conditions, _LAUNCHED)
+        is_failing = launch.status != "True" and launch.reason not in ("", _AWAITING_RECONCILIATION)
+        return _launch_failure(pool, launch) if is_failing else None
 
     def _has_recovered(self, pool: NodePool, health: NodePoolCondition) -> bool:
-        """Return whether the last launch that is decided has joined since the condition was set.
+        """Return whether launches work again, although the condition `health` is still False.
 
-        Karpenter resets the condition only when three of the last four launches have worked.
+        Karpenter resets the condition only when three of the last four launches have worked. Here
+        the newest NodeClaim that has joined or timed out decides: it must have joined, and be newer
+        than the condition.
         """
-        decided = (c for c in self._claims(pool) if c.status.node_name or self.is_late(c))
-        last = max(decided, key=_creation, default=None)
-        since = health.last_transition_time
-        return bool(last and since and last.status.node_name and _creation(last) > since)
+        finished_claims = (
+            claim
+            for claim in self._claims_of(pool)
+            if claim.status.node_name or self.is_late(claim)
+        )
+        newest = max(finished_claims, key=_creation_time, default=None)
+        unhealthy_since = health.last_transition_time
+        if not newest or not unhealthy_since or not newest.status.node_name:
+            return False
+        return _creation_time(newest) > unhealthy_since
 
     def is_late(self, claim: NodeClaim) -> bool:
         """Return whether a NodeClaim has taken so long that its node is not to be expected."""
         return (age_of(claim.metadata.creation_timestamp, self._calendar) or 0) > GIVE_UP_SECONDS
 
-    def nominated_claim(self, key: str) -> str:
-        """Return the name of the NodeClaim that Karpenter has last announced for a pod, or ""."""
-        pod = self.snapshot.get(Pod, key)
+    def nominated_claim(self, pod_key: str) -> str:
+        """Return the NodeClaim that the pod's latest Nominated event names; "" if none does."""
+        pod = self.snapshot.get(Pod, pod_key)
         event = pod and latest_event(self.snapshot, pod, NOMINATED)
         return event.nominee if event else ""
 
 
-def _error(refusal: Reported) -> str:
+def _error_phrase(refusal: Reported) -> str:
     phrase = refusal.phrase(Meaning.QUOTA) or refusal.phrase(Meaning.OUT_OF_STOCK)
     return phrase.text if phrase else ""
 
 
-def _creation(claim: NodeClaim) -> str:
+def _creation_time(claim: NodeClaim) -> str:
     return claim.metadata.creation_timestamp or ""
 
 
-def _condition(conditions: tuple[Condition, ...], name: str) -> Condition:
-    return next((each for each in conditions if each.type == name), Condition(name, ""))
+def _find_condition(conditions: tuple[Condition, ...], name: str) -> Condition:
+    """Return the condition of the type `name`, or a blank one if there is none."""
+    return next(
+        (condition for condition in conditions if condition.type == name), Condition(name, "")
+    )
 
 
-def _failed(pool: NodePool, condition: Condition) -> Reason:
+def _launch_failure(pool: NodePool, condition: Condition) -> Reason:
     error = condition.message or condition.reason.removeprefix("LaunchFailed")
     return Why.LAUNCHES_FAILED.of(pool=pool.name, error=error)

@@ -1,5 +1,10 @@
 """Instance types with their offerings and prices, and their filtering for a planned node.
 
+Karpenter can launch a node for some pods only if an instance type passes three checks: its labels
+match, it is large enough, and it has an available *offering*, that is, it can be bought in an
+allowed zone as an allowed capacity type (spot, on-demand or reserved). `InstanceTypeFilter.choose`
+makes these checks. In the code, a `machine` is an instance type.
+
 Upstream: sigs.k8s.io/karpenter pkg/cloudprovider/types.go,
 pkg/controllers/provisioning/scheduling/nodeclaim.go filterInstanceTypesByRequirements (v1.15.0).
 """
@@ -41,10 +46,12 @@ from kschedx.replay.autoscalers.karpenter.requirements import (
 from kschedx.replay.autoscalers.karpenter.room import ResourceAmounts
 
 UNPRICED: Final = math.inf
-_OF_OFFERINGS: Final = CORE | {RESERVATION}
+"""The price of an instance type that has no suitable offering. Such a type sorts last."""
+_OFFERING_LABELS: Final = CORE | {RESERVATION}
+"""The labels that an offering may set even if a node's requirements do not mention them."""
 _MAX_CACHED_REQUIREMENTS: Final = 1024
-_ABSENT: Final = {label: KarpenterRequirement(label) for label in INSTANCE_TYPE_LABELS}
-"""The requirement for each well-known label that an instance type does not have."""
+_ABSENT_LABELS: Final = {label: KarpenterRequirement(label) for label in INSTANCE_TYPE_LABELS}
+"""A DoesNotExist requirement for each well-known label, for instance types that lack it."""
 
 
 class ParsedOffering(Record):
@@ -64,7 +71,7 @@ class ParsedOffering(Record):
         return self.available and (not self.reservation or self.reserved > 0)
 
     def is_compatible(self, requirements: Requirements) -> bool:
-        return is_met(requirements, self.requirements, _OF_OFFERINGS)
+        return is_met(requirements, self.requirements, _OFFERING_LABELS)
 
 
 class ParsedInstanceType(Record, eq=False):
@@ -80,7 +87,9 @@ class ParsedInstanceType(Record, eq=False):
     allocatable: ResourceAmounts
     offerings: tuple[ParsedOffering, ...]
     volume_limits: Mapping[str, int]
+    """The maximum number of attached volumes, by CSI driver."""
     node_pools: tuple[str, ...]
+    """The names of the NodePools that can use this instance type; empty means all."""
 
     def is_sold_to(self, node_pool: str) -> bool:
         return not self.node_pools or node_pool in self.node_pools
@@ -105,37 +114,36 @@ class ParsedInstanceType(Record, eq=False):
 
 def parse_instance_type(item: api.InstanceType) -> ParsedInstanceType:
     """Parse an instance type's requirements, resources and offerings for fast matching."""
+    capacity_types = (offering.capacity_type for offering in item.offerings)
     requirements = intersect_requirements(
         requirements_from_selector(item.requirements),
         (
             exact_requirement(INSTANCE_TYPE, item.name),
-            _zones(item),
-            exact_requirement(
-                CAPACITY_TYPE, *(offering.capacity_type for offering in item.offerings)
-            ),
+            _zone_requirement(item),
+            exact_requirement(CAPACITY_TYPE, *capacity_types),
         ),
     )
     reservations = [o.reservation_id for o in item.offerings if o.reservation_id]
     if reservations:
         requirements[RESERVATION] = exact_requirement(RESERVATION, *reservations)
-    for label, absent in _ABSENT.items():
+    for label, absent in _ABSENT_LABELS.items():
         requirements.setdefault(label, absent)
     capacity = to_thousandths(item.capacity)
-    usable = (
+    allocatable = (
         capacity if item.allocatable is None else {**capacity, **to_thousandths(item.allocatable)}
     )
     return ParsedInstanceType(
         item.name,
         requirements,
         capacity,
-        _without_huge_pages(usable, capacity),
-        tuple(map(_offering, item.offerings)),
+        _without_huge_pages(allocatable, capacity),
+        tuple(map(_parse_offering, item.offerings)),
         item.volume_attachment_limits,
         item.node_pools,
     )
 
 
-def _zones(item: api.InstanceType) -> KarpenterRequirement:
+def _zone_requirement(item: api.InstanceType) -> KarpenterRequirement:
     """Return a requirement that allows the zones in which the instance type is offered.
 
     If an offering has no zone, all zones are allowed.
@@ -144,12 +152,15 @@ def _zones(item: api.InstanceType) -> KarpenterRequirement:
     return anything(ZONE) if "" in zones else exact_requirement(ZONE, *zones)
 
 
-def _without_huge_pages(usable: ResourceAmounts, capacity: ResourceAmounts) -> ResourceAmounts:
-    pages = sum(value for name, value in capacity.items() if name.startswith("hugepages-"))
-    return {**usable, MEMORY: max(0, usable.get(MEMORY, 0) - pages)} if pages else usable
+def _without_huge_pages(allocatable: ResourceAmounts, capacity: ResourceAmounts) -> ResourceAmounts:
+    """Return `allocatable` with its memory reduced by what is set aside for huge pages."""
+    huge_pages = sum(value for name, value in capacity.items() if name.startswith("hugepages-"))
+    if not huge_pages:
+        return allocatable
+    return {**allocatable, MEMORY: max(0, allocatable.get(MEMORY, 0) - huge_pages)}
 
 
-def _offering(item: api.Offering) -> ParsedOffering:
+def _parse_offering(item: api.Offering) -> ParsedOffering:
     return ParsedOffering(
         _offering_requirements(item.zone, item.capacity_type, item.reservation_id),
         item.price,
@@ -161,10 +172,12 @@ def _offering(item: api.Offering) -> ParsedOffering:
 
 @lru_cache(maxsize=1024)  # thousands of offerings share a few combinations
 def _offering_requirements(zone: str, capacity_type: str, reservation: str) -> Requirements:
+    """Return an offering's labels. Equal offerings share the result, so its `id` can be a key."""
+    reservations = (reservation,) if reservation else ()  # no value: the label must be absent
     return {
         ZONE: exact_requirement(ZONE, zone) if zone else anything(ZONE),
         CAPACITY_TYPE: exact_requirement(CAPACITY_TYPE, capacity_type),
-        RESERVATION: exact_requirement(RESERVATION, *((reservation,) if reservation else ())),
+        RESERVATION: exact_requirement(RESERVATION, *reservations),
     }
 
 
@@ -182,19 +195,26 @@ def sort_by_price(
 def _lowest_price(
     machine: ParsedInstanceType, is_allowed: Callable[[ParsedOffering], bool]
 ) -> float:
-    prices = [each.price for each in machine.offerings if is_allowed(each) and each.launchable]
+    prices = [
+        offering.price
+        for offering in machine.offerings
+        if is_allowed(offering) and offering.launchable
+    ]
     return min(prices, default=UNPRICED)
 
 
 def _offering_test(requirements: Requirements) -> Callable[[ParsedOffering], bool]:
-    """Return `is_compatible` for these requirements. It tests each zone and capacity type once."""
-    known: dict[int, bool] = {}
+    """Return a function that tells whether an offering is compatible with `requirements`.
+
+    The function checks each combination of zone, capacity type and reservation only once.
+    """
+    results: dict[int, bool] = {}
 
     def is_allowed(offering: ParsedOffering) -> bool:
         key = id(offering.requirements)
-        if key not in known:
-            known[key] = offering.is_compatible(requirements)
-        return known[key]
+        if key not in results:
+            results[key] = offering.is_compatible(requirements)
+        return results[key]
 
     return is_allowed
 
@@ -211,13 +231,10 @@ def unmet_min_values(
     for key, requirement in requirements.items():
         if requirement.min_values is None or not machines:
             continue
-        offered = {
-            value
-            for machine in machines
-            if key in machine.requirements
-            for value in machine.requirements[key].values
-            if requirement.allows(value)
-        }
+        offered: set[str] = set()
+        for machine in machines:
+            if key in machine.requirements:
+                offered.update(filter(requirement.allows, machine.requirements[key].values))
         if len(offered) < requirement.min_values:
             missing[key] = len(offered)
     return missing
@@ -228,7 +245,9 @@ class DaemonOverheadGroup(Record):
 
     machines: frozenset[ParsedInstanceType]
     pods: Sequence[Pod]
+    """One pod for each of those DaemonSets."""
     needs: ResourceAmounts
+    """The total resource requests of `pods`."""
     ports: HostPortUsage
 
     @classmethod
@@ -251,37 +270,50 @@ class Load(Record):
 
 
 class InstanceTypeFilter:
-    """Filters the instance types that Karpenter can choose from, and caches the matches."""
+    """Filters the instance types that Karpenter can choose from, and caches the matches.
+
+    There can be hundreds of types, and they are filtered for every pod on every planned node. So
+    the set of types that passes each single check is cached, and `choose` intersects such sets.
+    """
 
     def __init__(self, machines: Sequence[ParsedInstanceType]) -> None:
         self._machines = machines
-        self._sold: dict[int, tuple[ParsedOffering, set[ParsedInstanceType]]] = {}
-        """One available offering of each zone and capacity type, and the types that have one."""
+        self._types_by_offering: dict[int, tuple[ParsedOffering, set[ParsedInstanceType]]] = {}
+        """For each zone and capacity type: an example offering, and the types available there."""
         for machine in machines:
-            for offering in (offered for offered in machine.offerings if offered.available):
-                self._sold.setdefault(id(offering.requirements), (offering, set()))[1].add(machine)
-        self.with_reservations = [
-            machine for machine in machines if any(each.reservation for each in machine.offerings)
-        ]
-        self.sold_to = cache(self._sold_to)
-        self._by_label = lru_cache(_MAX_CACHED_REQUIREMENTS)(self._group_by_label)
-        self._meeting = lru_cache(_MAX_CACHED_REQUIREMENTS)(self._find_meeting)
-        self._with_room = frozenset(each for each in machines if room.fits({}, each.allocatable))
-        self._sizes = cache(self._find_sizes)
-        self._from = lru_cache(_MAX_CACHED_REQUIREMENTS)(self._find_from)
-        self._common = lru_cache(_MAX_CACHED_REQUIREMENTS)(frozenset.intersection)
-        self.largest_capacity = lru_cache(_MAX_CACHED_REQUIREMENTS)(_largest_capacity)
-        self._matching = lru_cache(_MAX_CACHED_REQUIREMENTS)(self._find_matching)
+            for offering in machine.offerings:
+                if offering.available:
+                    key = id(offering.requirements)
+                    _, types = self._types_by_offering.setdefault(key, (offering, set()))
+                    types.add(machine)
+        self.with_reservations = list(filter(_has_reservation, machines))
+        # `room.fits` fails for a type with a negative allocatable amount, whatever is requested.
+        self._usable_types = frozenset(
+            machine for machine in machines if room.fits({}, machine.allocatable)
+        )
 
-    def _sold_to(self, node_pool: str) -> tuple[ParsedInstanceType, ...]:
+        # Cached versions of methods and functions.
+        self.sold_to = cache(self._find_sold_to)
+        self.largest_capacity = lru_cache(_MAX_CACHED_REQUIREMENTS)(_largest_capacity)
+        self._types_by_label = lru_cache(_MAX_CACHED_REQUIREMENTS)(self._group_by_label)
+        self._types_meeting = lru_cache(_MAX_CACHED_REQUIREMENTS)(self._find_types_meeting)
+        self._compatible_types = lru_cache(_MAX_CACHED_REQUIREMENTS)(self._find_compatible_types)
+        self._sizes = cache(self._find_sizes)
+        self._types_from_size = lru_cache(_MAX_CACHED_REQUIREMENTS)(self._find_types_from_size)
+        self._intersection = lru_cache(_MAX_CACHED_REQUIREMENTS)(frozenset.intersection)
+
+    def _find_sold_to(self, node_pool: str) -> tuple[ParsedInstanceType, ...]:
         """Return the instance types that are on offer to a NodePool, in the catalogue's order."""
         return tuple(machine for machine in self._machines if machine.is_sold_to(node_pool))
 
-    def _find_meeting(self, requirement: KarpenterRequirement) -> frozenset[ParsedInstanceType]:
+    def _find_types_meeting(
+        self, requirement: KarpenterRequirement
+    ) -> frozenset[ParsedInstanceType]:
+        """Return the instance types that meet the requirement, or say nothing about its label."""
         key = requirement.key
         return frozenset(
             machine
-            for offered, machines in self._by_label(key).items()
+            for offered, machines in self._types_by_label(key).items()
             if offered is None or are_compatible({key: offered}, {key: requirement})
             for machine in machines
         )
@@ -289,20 +321,23 @@ class InstanceTypeFilter:
     def _group_by_label(
         self, key: str
     ) -> Mapping[KarpenterRequirement | None, Sequence[ParsedInstanceType]]:
+        """Group the instance types by the values that they offer for the label `key`."""
         groups: dict[KarpenterRequirement | None, list[ParsedInstanceType]] = {}
         for machine in self._machines:
             groups.setdefault(machine.requirements.get(key), []).append(machine)
         return groups
 
-    def _find_matching(
+    def _find_compatible_types(
         self, wanted: frozenset[KarpenterRequirement]
     ) -> tuple[frozenset[ParsedInstanceType], frozenset[ParsedInstanceType]]:
         requirements = {requirement.key: requirement for requirement in wanted}
-        suit = frozenset(self._machines).intersection(*map(self._meeting, wanted))
-        sold = (
-            types for offering, types in self._sold.values() if offering.is_compatible(requirements)
+        with_labels = frozenset(self._machines).intersection(*map(self._types_meeting, wanted))
+        types_of_offerings = (
+            types
+            for offering, types in self._types_by_offering.values()
+            if offering.is_compatible(requirements)
         )
-        return suit, frozenset().union(*sold)
+        return with_labels, frozenset().union(*types_of_offerings)
 
     def compatible_types(
         self, requirements: Requirements
@@ -312,8 +347,9 @@ class InstanceTypeFilter:
         The types in the first set have matching labels. Those in the second have a matching
         offering.
         """
-        wanted = (item for label, item in requirements.items() if label != HOSTNAME)
-        return self._matching(frozenset(wanted))
+        # Each planned node has its own hostname, which would defeat the cache.
+        wanted = (requirement for key, requirement in requirements.items() if key != HOSTNAME)
+        return self._compatible_types(frozenset(wanted))
 
     def choose(
         self,
@@ -334,23 +370,25 @@ class InstanceTypeFilter:
         that says why.
         """
         pod = load.request.pod if load.request is not None else None
-        needs = room.total(load.taken, load.request.needs if load.request is not None else {})
-        groups = [
-            daemon for daemon in load.daemons if pod is None or not daemon.ports.conflict(pod)
-        ]
-        suit, sold = self.compatible_types(requirements)
-        able = self._large_enough(self._common(machines, suit, sold), groups, needs)
-        choice = unmet_min_values(able, requirements)
-        if able and (relax_min_values or not choice):
-            return able, choice
+        pod_needs: ResourceAmounts = load.request.needs if load.request is not None else {}
+        needs = room.total(load.taken, pod_needs)
+        # Instance types are ruled out if one of their DaemonSets uses a host port of the pod.
+        groups = [group for group in load.daemons if pod is None or not group.ports.conflict(pod)]
+        with_labels, with_offering = self.compatible_types(requirements)
+        compatible = self._intersection(machines, with_labels, with_offering)
+        launchable = self._large_enough(compatible, groups, needs)
+        unmet = unmet_min_values(launchable, requirements)
+        if launchable and (relax_min_values or not unmet):
+            return launchable, unmet
+
         tried = machines & frozenset().union(*(group.machines for group in groups))
-        tested = suit & tried, sold & tried, self._large_enough(machines & sold, groups, needs)
+        large_enough = self._large_enough(machines & with_offering, groups, needs)
         return NoInstanceType(
-            _tests(*tested),
-            {label: item for label, item in requirements.items() if label != HOSTNAME},
-            load.request.needs if load.request is not None else {},
+            _passed_checks(with_labels & tried, with_offering & tried, large_enough),
+            {key: requirement for key, requirement in requirements.items() if key != HOSTNAME},
+            pod_needs,
             tuple(group.pods for group in groups),
-            () if relax_min_values else tuple(sorted(choice)),
+            () if relax_min_values else tuple(sorted(unmet)),
         )
 
     def _large_enough(
@@ -360,39 +398,51 @@ class InstanceTypeFilter:
         needs: ResourceAmounts,
     ) -> frozenset[ParsedInstanceType]:
         """Return the instance types with room for `needs` beside the DaemonSets of their group."""
-        found = frozenset[ParsedInstanceType]()
+        result = frozenset[ParsedInstanceType]()
         for group in groups:
-            whole = room.total(needs, group.needs).items()
-            large = (self._from(name, bisect_left(self._sizes(name), need)) for name, need in whole)
-            able = self._common(machines, group.machines, self._with_room, *large)
-            found = found | able if found else able
-        return found
+            # Each amount is rounded up to an existing size, so that similar pods hit the cache.
+            types_by_resource = (
+                self._types_from_size(resource, bisect_left(self._sizes(resource), amount))
+                for resource, amount in room.total(needs, group.needs).items()
+            )
+            fitting = self._intersection(
+                machines, group.machines, self._usable_types, *types_by_resource
+            )
+            result = (result | fitting) if result else fitting
+        return result
 
     def _find_sizes(self, resource: str) -> list[int]:
+        """Return the distinct allocatable amounts of a resource among all types, ascending."""
         return sorted({machine.allocatable.get(resource, 0) for machine in self._machines})
 
-    def _find_from(self, resource: str, place: int) -> frozenset[ParsedInstanceType]:
-        """Return the instance types that have the size at this place, or a larger one."""
-        sizes = set(self._sizes(resource)[place:])
+    def _find_types_from_size(self, resource: str, index: int) -> frozenset[ParsedInstanceType]:
+        """Return the instance types that have at least `_sizes(resource)[index]` of a resource."""
+        sizes = set(self._sizes(resource)[index:])
         return frozenset(m for m in self._machines if m.allocatable.get(resource, 0) in sizes)
+
+
+def _has_reservation(machine: ParsedInstanceType) -> bool:
+    return any(offering.reservation for offering in machine.offerings)
 
 
 def _largest_capacity(machines: frozenset[ParsedInstanceType]) -> ResourceAmounts:
     return room.largest(machine.capacity for machine in machines)
 
 
-def _tests(
-    suit: Set[ParsedInstanceType], sold: Set[ParsedInstanceType], fit: Set[ParsedInstanceType]
+def _passed_checks(
+    with_labels: Set[ParsedInstanceType],
+    with_offering: Set[ParsedInstanceType],
+    large_enough: Set[ParsedInstanceType],
 ) -> PassedChecks:
     """Record which of Karpenter's checks at least one instance type has passed.
 
-    `suit` holds the types whose labels match. `sold` holds the types that are offered in an allowed
-    zone and capacity type. `fit` holds the types in `sold` that are also large enough.
+    `with_labels` holds the types whose labels match. `with_offering` holds the types that are
+    offered in an allowed zone and capacity type. `large_enough` is a subset of `with_offering`.
     """
     return PassedChecks(
-        requirements_met=bool(suit),
-        fits=bool(fit),
-        has_offering=bool(sold),
-        requirements_and_offering=bool((suit & sold) - fit),
-        fits_and_offering=bool(fit - suit),
+        requirements_met=bool(with_labels),
+        fits=bool(large_enough),
+        has_offering=bool(with_offering),
+        requirements_and_offering=bool((with_labels & with_offering) - large_enough),
+        fits_and_offering=bool(large_enough - with_labels),
     )

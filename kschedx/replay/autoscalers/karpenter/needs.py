@@ -1,4 +1,12 @@
-"""What a NodePool must allow, and how high its limits must be, for the pods that wait for it."""
+"""Searches for the smallest change to a NodePool with which Karpenter adds nodes for a workload.
+
+The result becomes a suggested fix, such as "allow zone us-east-1c, and raise the cpu limit to 64".
+The search has two steps. First it tries label values that the NodePool could allow in addition,
+with the limits removed. Then it looks for the lowest limits that serve the same pods. Each attempt
+is checked by replaying Karpenter with the changed NodePool.
+
+A `machine` is an instance type. Resource amounts are in thousandths, so 1000 is one cpu.
+"""
 
 from collections.abc import Callable, Iterator, Sequence
 from itertools import islice
@@ -33,19 +41,23 @@ from kschedx.replay.autoscalers.karpenter.unknown_labels import unknown_labels
 from kschedx.replay.autoscalers.shortfalls import MoreValues, NodePoolShortfall
 
 _MAX_OPTIONS: Final = 8
-_MAX_RAISES: Final = 3
-_STEPS: Final = {MEMORY: 1000 << 30, EPHEMERAL_STORAGE: 1000 << 30}
-"""The steps in which people write limits, in thousandths. Other resources take whole units."""
+"""The most sets of additional label values that are tried."""
+_MAX_CAPACITY_MULTIPLE: Final = 3
+"""Limits are raised by at most this multiple of the capacity that the pods need."""
+_ROUNDING_STEPS: Final = {MEMORY: 1000 << 30, EPHEMERAL_STORAGE: 1000 << 30}
+"""The units to which limits are rounded up: 1Gi. Other resources are rounded to whole units."""
 
-_Values = tuple[tuple[str, str], ...]
-"""Pairs of a label and a value."""
+_LabelValues = tuple[tuple[str, str], ...]
+"""Label values that a NodePool could allow in addition, as (label key, value) pairs."""
 
 
 class _Growth(Record):
-    """The waiting pods that get a place, and the capacity that a NodePool adds for them."""
+    """The result of replaying Karpenter with a changed NodePool."""
 
     served: frozenset[str]
+    """The keys of the pending pods that get a place on any node."""
     capacity: ResourceAmounts
+    """The total capacity of the nodes that the changed NodePool adds."""
 
 
 class NodePoolNeeds(Record):
@@ -53,146 +65,201 @@ class NodePoolNeeds(Record):
 
     node_pool: NodePool
     pods: Sequence[Pod]
-    """The waiting pods of the workload. The first one gets no node now."""
+    """The workload's pending pods that get no node now. A change must help the first one."""
     snapshot: Snapshot
     provisioner: Provisioner
     plan: Callable[[Snapshot], Plan]
+    """Replays one round of Karpenter's provisioning on a snapshot."""
     sold_out: Sequence[str]
-    """The capacity types that the NodePool does not get now."""
+    """The capacity types, such as "spot", that the cloud refuses to launch for the NodePool."""
 
-    def find(self, left: ResourceAmounts) -> NodePoolShortfall | None:
-        """Return what the NodePool lacks if so much of its limits is left; None if in vain."""
-        wanted = {pod.key for pod in self.pods}
+    def find(self, unused_limits: ResourceAmounts) -> NodePoolShortfall | None:
+        """Return the label values and limits that the NodePool lacks; None if no change helps.
+
+        `unused_limits` is the part of each limit that the NodePool's existing nodes leave.
+        """
+        pod_keys = {pod.key for pod in self.pods}
         best = None
-        most = 0
-        for values in islice(self._options(), _MAX_OPTIONS):
-            wider = self._widen(values)
-            growth = self._grow(wider.node_pool.with_limits({}))
-            if len(growth.served & wanted) > most and self.pods[0].key in growth.served:
-                best = (wider, growth)
-                most = len(growth.served & wanted)
-            if most == len(wanted):
+        most_served = 0
+        for values in islice(self._values_to_try(), _MAX_OPTIONS):
+            widened = self._widen(values)
+            growth = self._replay_with(widened.node_pool.with_limits({}))
+            served_count = len(growth.served & pod_keys)
+            if served_count > most_served and self.pods[0].key in growth.served:
+                best = (widened, growth)
+                most_served = served_count
+            if most_served == len(pod_keys):
                 break
         if best is None:
             return None
-        wider, growth = best
-        limits = self._least_limits(wider.node_pool, growth, left)
-        return (
-            None if limits is None else NodePoolShortfall(self.node_pool.name, wider.more, limits)
-        )
+        widened, growth = best
+        limits = self._least_limits(widened.node_pool, growth, unused_limits)
+        if limits is None:
+            return None
+        return NodePoolShortfall(self.node_pool.name, widened.changes, limits)
 
     # Requirements
 
-    def _options(self) -> Iterator[_Values]:
-        """Yield the sets of values that the NodePool could allow, the smallest first."""
-        yield ()
+    def _values_to_try(self) -> Iterator[_LabelValues]:
+        """Yield sets of label values that the NodePool could also allow, smallest change first."""
+        yield ()  # higher limits alone may be enough
+        missing = filter(None, self._missing_values_by_offering())
+        options = sorted(filter(self._may_add, missing), key=_size_of_change)
+        # A spread over zones may need all missing zones at once. That option is tried early, after
+        # as many other options as there are such zones.
+        single_values = (values[0] for values in options if len(values) == 1)
+        all_zones = tuple(sorted((key, value) for key, value in single_values if key == ZONE))
+        ordered = (*options[: len(all_zones)], all_zones, *options)
+        yield from dict.fromkeys(filter(None, ordered))
+
+    def _missing_values_by_offering(self) -> list[_LabelValues]:
+        """Return what the NodePool must allow to use each offering that suits the first pod.
+
+        An offering is an instance type in one zone with one capacity type. Duplicates are left out.
+        """
         pod = self.pods[0]
-        offered = template_requirements(self.node_pool)
+        pool_requirements = template_requirements(self.node_pool)
         request = request_of(pod, self.snapshot, self.provisioner.settings)
-        found: dict[_Values, None] = {}
-        for machine in self._machines(offered, request.needs):
+        missing: dict[_LabelValues, None] = {}
+        for machine in self._candidate_types(pool_requirements, request.needs):
             for offering in machine.offerings:
                 labels = {**machine.requirements, **offering.requirements}
-                suits = any(are_compatible(labels, term) for term in label_terms(pod))
-                reaches = any(are_compatible(labels, each) for each in request.volume_requirements)
-                is_sold = labels[CAPACITY_TYPE].values.isdisjoint(self.sold_out)
-                if offering.available and is_sold and suits and reaches:
-                    found[_not_allowed(labels, offered)] = None
-        options = sorted(filter(self._may_add, filter(None, found)), key=_disruption)
-        zones = tuple(sorted(each[0] for each in options if [key for key, _ in each] == [ZONE]))
-        # A spread over zones may need them all.
-        yield from dict.fromkeys(filter(None, (*options[: len(zones)], zones, *options)))
+                suits_pod = any(are_compatible(labels, term) for term in label_terms(pod))
+                suits_volumes = any(
+                    are_compatible(labels, option) for option in request.volume_requirements
+                )
+                is_in_stock = labels[CAPACITY_TYPE].values.isdisjoint(self.sold_out)
+                if offering.available and is_in_stock and suits_pod and suits_volumes:
+                    missing[_values_not_allowed(labels, pool_requirements)] = None
+        return list(missing)
 
-    def _machines(self, offered: Requirements, needs: ResourceAmounts) -> list[ParsedInstanceType]:
-        """Return the types of the NodePool's families that are large enough, the cheapest first.
+    def _candidate_types(
+        self, pool_requirements: Requirements, pod_requests: ResourceAmounts
+    ) -> list[ParsedInstanceType]:
+        """Return the instance types that a widened NodePool could use, the cheapest first.
 
-        Other families count only if none of its own has the labels that the pod requires.
+        They are the large enough sizes of the families, such as m6i, that the NodePool allows now.
+        Other families count only if no allowed type has the labels that the pod requires.
         """
-        market = self.provisioner.market
-        sold = market.sold_to(self.node_pool.name)
-        anywhere = {key: each for key, each in offered.items() if key not in (ZONE, CAPACITY_TYPE)}
-        allowed = market.compatible_types(anywhere)[0].intersection(sold)
-        fixed = without_adjustable(offered)
-        terms = [without_adjustable(term) for term in label_terms(self.pods[0])]
-        suitable = [(each, term) for term in terms for each in market.compatible_types(term)[0]]
-        if allowed and allowed.isdisjoint(each for each, _ in suitable):
-            allowed = frozenset(each for each, term in suitable if not unknown_labels(term, [each]))
-            fixed = {key: each for key, each in fixed.items() if key not in FAMILY_LABELS}
+        type_filter = self.provisioner.market
+        on_offer = type_filter.sold_to(self.node_pool.name)
+
+        def types_matching(requirements: Requirements) -> frozenset[ParsedInstanceType]:
+            with_matching_labels, _ = type_filter.compatible_types(requirements)
+            return with_matching_labels
+
+        type_requirements = {
+            key: requirement
+            for key, requirement in pool_requirements.items()
+            if key not in (ZONE, CAPACITY_TYPE)
+        }
+        allowed = types_matching(type_requirements).intersection(on_offer)
+        # The fix may change the zone, the capacity type and the size, but must keep the rest.
+        to_keep = without_adjustable(pool_requirements)
+        pod_terms = [without_adjustable(term) for term in label_terms(self.pods[0])]
+        suitable = [(machine, term) for term in pod_terms for machine in types_matching(term)]
+        if allowed and allowed.isdisjoint(machine for machine, _ in suitable):
+            # The pod needs another family. Take those that are known to have the pod's labels.
+            allowed = frozenset(
+                machine for machine, term in suitable if not unknown_labels(term, [machine])
+            )
+            to_keep = {key: to_keep[key] for key in to_keep if key not in FAMILY_LABELS}
+
         families = {_family(machine) for machine in allowed}
-        similar = market.compatible_types(fixed)[0].intersection(sold)
-        large = [each for each in similar if room.fits(needs, each.allocatable)]
+        candidates = [
+            machine
+            for machine in types_matching(to_keep).intersection(on_offer)
+            if room.fits(pod_requests, machine.allocatable) and _family(machine) in families
+        ]
         return sorted(
-            (machine for machine in large if _family(machine) in families),
-            key=lambda each: (each.price({}), each.capacity.get(CPU, 0), each.name),
+            candidates,
+            key=lambda machine: (machine.price({}), machine.capacity.get(CPU, 0), machine.name),
         )
 
-    def _may_add(self, values: _Values) -> bool:
-        """Return whether these values can be added. What a NodePool excludes by name stays so."""
-        asked = [term[CAPACITY_TYPE] for term in label_terms(self.pods[0]) if CAPACITY_TYPE in term]
-        kind = dict(values).get(CAPACITY_TYPE, ON_DEMAND)
-        offered = template_requirements(self._widen(values).node_pool)
-        return (kind == ON_DEMAND or any(not each.allows(ON_DEMAND) for each in asked)) and all(
-            offered[key].allows(value) for key, value in values
-        )
+    def _may_add(self, values: _LabelValues) -> bool:
+        """Return whether a fix may propose to allow these values."""
+        # Spot or reserved capacity is proposed only for a pod that rules out on-demand.
+        pod_terms = label_terms(self.pods[0])
+        pod_capacity_types = [term[CAPACITY_TYPE] for term in pod_terms if CAPACITY_TYPE in term]
+        excludes_on_demand = any(not wanted.allows(ON_DEMAND) for wanted in pod_capacity_types)
+        added_capacity_type = dict(values).get(CAPACITY_TYPE, ON_DEMAND)
+        if added_capacity_type != ON_DEMAND and not excludes_on_demand:
+            return False
+        # `_widen` does not touch some requirements, such as NotIn, so a value may stay excluded.
+        widened_requirements = template_requirements(self._widen(values).node_pool)
+        return all(widened_requirements[key].allows(value) for key, value in values)
 
-    def _widen(self, values: _Values) -> "_Widened":
+    def _widen(self, values: _LabelValues) -> "_Widened":
+        """Return the NodePool with its requirements changed to allow `values`, where possible."""
         requirements = list(self.node_pool.requirements)
-        more = []
-        for place, before in enumerate(requirements):
-            known = requirement_of(before)
-            added = tuple(new for key, new in values if key == known.key and not known.allows(new))
-            if added and (after := _with_values(before, added)) is not None:
-                requirements[place] = replace(before, values=after)
-                more.append(MoreValues(place, before.key, added, after))
-        return _Widened(self.node_pool.with_requirements(*requirements), tuple(more))
+        changes = []
+        for index, requirement in enumerate(requirements):
+            parsed = requirement_of(requirement)
+            added = tuple(
+                value for key, value in values if key == parsed.key and not parsed.allows(value)
+            )
+            if added and (new_values := _values_that_also_allow(requirement, added)) is not None:
+                requirements[index] = replace(requirement, values=new_values)
+                changes.append(MoreValues(index, requirement.key, added, new_values))
+        return _Widened(self.node_pool.with_requirements(*requirements), tuple(changes))
 
     # Limits
 
     def _least_limits(
-        self, node_pool: NodePool, goal: _Growth, left: ResourceAmounts
+        self, node_pool: NodePool, goal: _Growth, unused_limits: ResourceAmounts
     ) -> tuple[tuple[str, str], ...] | None:
-        """Return the limits to raise so that the same pods get a node as without any; else None."""
-        now = to_thousandths(node_pool.spec.limits)
-        used = room.subtract(now, left)
+        """Return the limits to raise, as (resource, new quantity), to serve the pods of `goal`.
 
-        def growth_with(limits: ResourceAmounts) -> ResourceAmounts | None:
-            written = {name: room.to_quantity(name, value) for name, value in limits.items()}
-            growth = self._grow(node_pool.with_limits(written))
-            return growth.capacity if growth.served >= goal.served else None
-
-        def enough_for(capacity: ResourceAmounts, times: int = 1) -> dict[str, int]:
-            needed = {name: used[name] + times * capacity.get(name, 0) for name in now}
-            return {n: now[n] if v <= now[n] else v + -v % _step(n) for n, v in needed.items()}
-
-        if not now:
+        `goal` is the result without any limits. Return None if no acceptable limits achieve it.
+        """
+        current = to_thousandths(node_pool.spec.limits)
+        if not current:
             return ()
-        for times in range(1, _MAX_RAISES + 1):
-            limits = enough_for(goal.capacity, times)
-            if (capacity := growth_with(limits)) is not None:
+        used = room.subtract(current, unused_limits)
+
+        # The needed capacity may not be enough: Karpenter counts each node that it plans as the
+        # largest instance type that the node could become. So multiples are tried too.
+        for multiple in range(1, _MAX_CAPACITY_MULTIPLE + 1):
+            limits = _limits_with_room_for(goal.capacity, current, used, multiple)
+            if (capacity := self._capacity_added_with(limits, node_pool, goal)) is not None:
                 break
         else:
             return None
-        is_late = extra_work_limit()
-        for name in sorted(now):
-            while limits[name] > now[name] and not is_late():
-                less = max(min(enough_for(capacity)[name], limits[name] - _step(name)), now[name])
-                if (smaller := growth_with({**limits, name: less})) is None:
+
+        # Lower each limit again for as long as the same pods are served.
+        is_out_of_work = extra_work_limit()
+        for name in sorted(current):
+            while limits[name] > current[name] and not is_out_of_work():
+                just_enough = _limits_with_room_for(capacity, current, used)[name]
+                lower = max(min(just_enough, limits[name] - _rounding_step(name)), current[name])
+                new_capacity = self._capacity_added_with({**limits, name: lower}, node_pool, goal)
+                if new_capacity is None:
                     break
-                limits[name], capacity = less, smaller
-        raised = sorted(name for name in now if limits[name] > now[name])
-        if not all(now[name] for name in raised):
-            return None  # somebody has switched the NodePool off
+                limits[name] = lower
+                capacity = new_capacity
+
+        raised = sorted(name for name in current if limits[name] > current[name])
+        if any(current[name] == 0 for name in raised):
+            return None  # a limit of 0 means that somebody has switched the NodePool off
         return tuple((name, room.to_quantity(name, limits[name])) for name in raised)
 
-    def _grow(self, node_pool: NodePool) -> _Growth:
-        """Return what Karpenter does with the changed NodePool, in as many passes as it takes."""
+    def _capacity_added_with(
+        self, limits: ResourceAmounts, node_pool: NodePool, goal: _Growth
+    ) -> ResourceAmounts | None:
+        """Return the capacity added under these limits; None if a pod of `goal` gets no place."""
+        quantities = {name: room.to_quantity(name, value) for name, value in limits.items()}
+        growth = self._replay_with(node_pool.with_limits(quantities))
+        return growth.capacity if growth.served >= goal.served else None
+
+    def _replay_with(self, node_pool: NodePool) -> _Growth:
+        """Replay Karpenter with the changed NodePool, in as many rounds as the limits need."""
         snapshot = self.snapshot.with_objects((node_pool,))
         served: set[str] = set()
         capacity: ResourceAmounts = {}
-        for planned in passes(self.plan, snapshot, self.plan(snapshot)):
+        for plan in passes(self.plan, snapshot, self.plan(snapshot)):
             stop_if_out_of_work()
-            served.update(pod.key for pods in planned.existing.values() for pod in pods)
-            for node in planned.new:
+            served.update(pod.key for pods in plan.existing.values() for pod in pods)
+            for node in plan.new:
                 served.update(pod.key for pod in node.pods)
                 if node.template.name == node_pool.name:
                     cheapest = sort_by_price(node.machines, node.requirements)[0]
@@ -201,38 +268,65 @@ class NodePoolNeeds(Record):
 
 
 class _Widened(Record):
+    """A NodePool that allows more label values, and the changes to its requirements."""
+
     node_pool: NodePool
-    more: tuple[MoreValues, ...]
+    changes: tuple[MoreValues, ...]
 
 
-def _step(resource: str) -> int:
-    return _STEPS.get(resource, 1000)
+def _limits_with_room_for(
+    capacity: ResourceAmounts, current: ResourceAmounts, used: ResourceAmounts, multiple: int = 1
+) -> dict[str, int]:
+    """Return the `current` limits, raised where needed to hold `used + multiple * capacity`."""
+    limits = {}
+    for name, limit in current.items():
+        needed = used[name] + multiple * capacity.get(name, 0)
+        rounded_up = needed + -needed % _rounding_step(name)
+        limits[name] = limit if needed <= limit else rounded_up
+    return limits
+
+
+def _rounding_step(resource: str) -> int:
+    return _ROUNDING_STEPS.get(resource, 1000)
 
 
 def _family(machine: ParsedInstanceType) -> str:
-    """Return "m6i" for m6i.xlarge. Names of other clouds give no family."""
+    """Return the family, such as "m6i" for m6i.xlarge; "" if the type's name has no dot."""
     return machine.name.rpartition(".")[0]
 
 
-def _not_allowed(labels: Requirements, offered: Requirements) -> _Values:
-    return tuple(
-        (key, min(labels[key].values))
-        for key in (*ADJUSTABLE_LABELS, *FAMILY_LABELS)
-        if key in offered and key in labels and labels[key].values
-        if not offered[key].intersects(labels[key])
-    )
+def _values_not_allowed(labels: Requirements, pool_requirements: Requirements) -> _LabelValues:
+    """Return the zone, capacity type, size and family in `labels` that the NodePool excludes."""
+    excluded = []
+    for key in (*ADJUSTABLE_LABELS, *FAMILY_LABELS):
+        if key not in pool_requirements or key not in labels or not labels[key].values:
+            continue
+        if not pool_requirements[key].intersects(labels[key]):
+            excluded.append((key, min(labels[key].values)))
+    return tuple(excluded)
 
 
-def _disruption(values: _Values) -> tuple[int, bool, bool]:
+def _size_of_change(values: _LabelValues) -> tuple[int, bool, bool]:
+    """Return a sort key: fewer labels first, then no new size, then no new capacity type."""
     keys = {key for key, _ in values}
-    is_larger = not keys.isdisjoint(SIZE_LABELS)
-    return len(keys.difference(SIZE_LABELS)) + is_larger, is_larger, CAPACITY_TYPE in keys
+    adds_size = not keys.isdisjoint(SIZE_LABELS)
+    # All labels that describe the size, such as cpu and memory, count as one.
+    label_count = len(keys.difference(SIZE_LABELS)) + adds_size
+    return label_count, adds_size, CAPACITY_TYPE in keys
 
 
-def _with_values(requirement: FlexibleRequirement, added: Sequence[str]) -> tuple[str, ...] | None:
-    """Return the `values` with which a requirement allows more; None if its operator cannot."""
+def _values_that_also_allow(
+    requirement: FlexibleRequirement, added: Sequence[str]
+) -> tuple[str, ...] | None:
+    """Return new `values` for the requirement, so that it also allows `added`.
+
+    Only a list (In) or an upper bound (Lt, Lte) is widened. Return None for other operators.
+    """
     if requirement.operator == IN:
         return (*requirement.values, *added)
     if requirement.operator in (LESS_THAN, AT_MOST) and added[0].isdigit():
-        return (str(int(added[0]) + (requirement.operator == LESS_THAN)),)
+        bound = int(added[0])
+        if requirement.operator == LESS_THAN:
+            bound += 1
+        return (str(bound),)
     return None

@@ -1,12 +1,16 @@
-"""Karpenter's provisioning passes, one after the other, while the pods stay the same.
+"""Repeats Karpenter's provisioning pass while a NodePool's limits may allow more nodes.
 
-A pass counts each planned node against the limits as its largest possible type. The next pass sees
-the real size, and may plan more.
+In one *pass*, Karpenter plans nodes for all pending pods; the result is a `Plan`. It counts each
+planned node against the NodePool's limits as the largest instance type that the node could become.
+So a pass may refuse a pod for a limit that is not really reached. The next pass sees the real size
+of the launched nodes, and may plan a node for that pod.
 """
 
 from collections.abc import Callable, Iterator
 from itertools import count
 
+from kschedx.model.api.node import Node
+from kschedx.model.api.pod import Pod
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.autoscalers.karpenter.planned import node_of
 from kschedx.replay.autoscalers.karpenter.provisioner import Plan
@@ -19,21 +23,40 @@ from kschedx.replay.autoscalers.karpenter.refusals import (
 
 def is_limited(reason: NodePoolRefusal) -> bool:
     """Return whether a NodePool's `limits` are at least part of the reason why it adds no node."""
-    return isinstance(reason, LimitReached) or (
-        isinstance(reason, NoInstanceType) and bool(reason.left)
-    )
+    if isinstance(reason, LimitReached):
+        return True
+    # The field `left` is filled in only if the limits ruled out some instance types.
+    return isinstance(reason, NoInstanceType) and bool(reason.left)
 
 
-def passes(plan: Callable[[Snapshot], Plan], snapshot: Snapshot, first: Plan) -> Iterator[Plan]:
-    """Yield the first pass, and the next as long as the limits may allow more than one has seen."""
-    planned, names = first, count(1)
+def passes(
+    make_plan: Callable[[Snapshot], Plan], snapshot: Snapshot, first: Plan
+) -> Iterator[Plan]:
+    """Yield `first`, the plan for `snapshot`, and then the plans of the passes that follow it.
+
+    Before each further pass, the planned nodes and their pods are added to the snapshot.
+    """
+    plan = first
+    node_numbers = count(1)
     while True:
-        yield planned
-        grown = {node.template.name for node in planned.new}
-        refusals = (pair for each in planned.refused.values() for pair in each.by_pool.items())
-        if not any(name in grown and is_limited(reason) for name, reason in refusals):
+        yield plan
+        if not _next_pass_may_add_more(plan):
             return
-        nodes = [(node_of(each, f"planned-{next(names)}"), each.pods) for each in planned.new]
-        placed = (pod.with_spec(node_name=node.name) for node, pods in nodes for pod in pods)
-        snapshot = snapshot.with_objects([*(node for node, _ in nodes), *placed])
-        planned = plan(snapshot)
+        nodes: list[Node] = []
+        bound_pods: list[Pod] = []
+        for planned_node in plan.new:
+            node = node_of(planned_node, f"planned-{next(node_numbers)}")
+            nodes.append(node)
+            bound_pods += (pod.with_spec(node_name=node.name) for pod in planned_node.pods)
+        snapshot = snapshot.with_objects([*nodes, *bound_pods])
+        plan = make_plan(snapshot)
+
+
+def _next_pass_may_add_more(plan: Plan) -> bool:
+    """Return whether some NodePool both planned a node and refused a pod because of its limits."""
+    grown_pools = {node.template.name for node in plan.new}
+    return any(
+        pool in grown_pools and is_limited(reason)
+        for refusals in plan.refused.values()
+        for pool, reason in refusals.by_pool.items()
+    )

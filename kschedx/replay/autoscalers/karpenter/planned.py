@@ -1,6 +1,9 @@
 """A node that Karpenter plans to create, its reservations, and the Node that it becomes.
 
-Each pod that is added to it can rule out some of its possible instance types.
+In a *provisioning pass*, Karpenter packs the pending pods onto such planned nodes. A planned node
+has no fixed instance type or zone yet. It has a set of possible instance types (`machines`), and
+`Requirements`: the values that each of its labels may still get. Each pod that is added can narrow
+both. The cheapest type that remains is launched.
 
 Upstream: sigs.k8s.io/karpenter pkg/controllers/provisioning/scheduling/{nodeclaim,
 nodeclaimtemplate,reservationmanager}.go, pkg/cloudprovider (v1.15.0).
@@ -8,7 +11,7 @@ Differences: spot instances are chosen by price alone. AWS also considers how mu
 each type has.
 """
 
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 
 from kschedx.base.caching import cached_for_recent
 from kschedx.base.record import Record, cached_property, replace
@@ -39,6 +42,7 @@ from kschedx.replay.autoscalers.karpenter.machines import (
     InstanceTypeFilter,
     Load,
     ParsedInstanceType,
+    ParsedOffering,
     sort_by_price,
 )
 from kschedx.replay.autoscalers.karpenter.refusals import (
@@ -70,12 +74,14 @@ from kschedx.replay.autoscalers.karpenter.volumes import ClaimsByDriver, merge_c
 
 
 class Reservations:
-    """The free capacity of each reservation, and the reservations that planned nodes hold."""
+    """Tracks the cloud's capacity reservations, so that planned nodes do not overbook them."""
 
     def __init__(self, machines: Iterable[ParsedInstanceType]) -> None:
         self._free: dict[str, int] = {}
+        """The number of instances that are left in each reservation, by its ID."""
         self._held: dict[str, frozenset[str]] = {}
-        for offering in (offered for machine in machines for offered in machine.offerings):
+        """The IDs of the reservations that each planned node holds, by its hostname."""
+        for offering in _offerings_of(machines):
             if offering.reservation:
                 free = self._free.get(offering.reservation, offering.reserved)
                 self._free[offering.reservation] = min(free, offering.reserved)
@@ -89,27 +95,29 @@ class Reservations:
         """Return the IDs of the capacity reservations that the planned node `host` can use.
 
         The result is empty if the node needs no reservation. If the node needs one but none is
-        free, return a Deferred, which says why the pod has to wait.
+        free, return a `Postponed`, which says why the pod has to wait.
         """
         if not self._free:
             return frozenset()
-        exists = full = has_unreserved_offering = False
+        has_unreserved_offering = False
+        has_full_reservation = False
+        has_open_reservation = False  # it had instances left when the pass began
         reservable = set()
         held = self.held_by(host)
-        for offering in (offered for machine in machines for offered in machine.offerings):
+        for offering in _offerings_of(machines):
             if not offering.available or not offering.is_compatible(requirements):
                 continue
             if not offering.reservation:
                 has_unreserved_offering = True
             elif offering.reserved == 0:
-                full = True
+                has_full_reservation = True
             else:
-                exists = True
+                has_open_reservation = True
                 if offering.reservation in held or self._free[offering.reservation] > 0:
                     reservable.add(offering.reservation)
-        if exists and not reservable:
+        if has_open_reservation and not reservable:
             return Postponed(RESERVED_BY_ANOTHER)
-        if full and not exists and not has_unreserved_offering:
+        if has_full_reservation and not has_open_reservation and not has_unreserved_offering:
             return Postponed(RESERVATIONS_FULL)
         if held and not reservable:
             return Postponed(RESERVATION_LOST)
@@ -123,6 +131,10 @@ class Reservations:
         for reservation in reservations - held:
             self._free[reservation] -= 1
         self._held[host] = reservations
+
+
+def _offerings_of(machines: Iterable[ParsedInstanceType]) -> Iterator[ParsedOffering]:
+    return (offering for machine in machines for offering in machine.offerings)
 
 
 class Template(Record, dict=True, eq=False):
@@ -143,20 +155,22 @@ class Template(Record, dict=True, eq=False):
         return well_known_labels(self.node_pool.provider)
 
     @cached_property
-    def _largest(self) -> ResourceAmounts:
+    def _largest_capacity(self) -> ResourceAmounts:
         return room.largest(machine.capacity for machine in self.machines)
 
     @cached_property
     def machines_within(self) -> Callable[[ResourceAmounts], frozenset[ParsedInstanceType]]:
-        """The function that returns the instance types whose capacity exceeds no limit."""
+        """A cached function from resource limits to the instance types that stay within them."""
         return cached_for_recent(self._find_within, 2)
 
     def _find_within(self, limits: ResourceAmounts) -> frozenset[ParsedInstanceType]:
-        able = self.machines
+        within_limits = self.machines
         for name, limit in limits.items():
-            if self._largest.get(name, 0) > limit:
-                able = frozenset([m for m in able if m.capacity.get(name, 0) <= limit])
-        return able
+            if self._largest_capacity.get(name, 0) > limit:
+                within_limits = frozenset(
+                    [m for m in within_limits if m.capacity.get(name, 0) <= limit]
+                )
+        return within_limits
 
 
 def template_requirements(node_pool: NodePool) -> dict[str, KarpenterRequirement]:
@@ -165,23 +179,28 @@ def template_requirements(node_pool: NodePool) -> dict[str, KarpenterRequirement
     They combine the labels that the NodePool sets and the label values that it allows.
     """
     template = node_pool.spec.template
-    owner = template.spec.node_class_ref
+    node_class = template.spec.node_class_ref
     labels = {
         **template.metadata.labels,
-        **PROVIDERS.get(owner.group, Provider()).fixed_labels,
+        **PROVIDERS.get(node_class.group, Provider()).fixed_labels,
         NODE_POOL: node_pool.name,
-        f"{owner.group}/{owner.kind.lower()}": owner.name,
+        f"{node_class.group}/{node_class.kind.lower()}": node_class.name,
     }
-    ready = requirements_from_labels({REGISTERED: "true", INITIALIZED: "true"})
+    # A node gets these labels while it starts, and DaemonSets may select them.
+    once_started = requirements_from_labels({REGISTERED: "true", INITIALIZED: "true"})
     requirements = intersect_requirements(
         requirements_from_selector(template.spec.requirements),
         requirements_from_labels(labels).values(),
     )
-    return intersect_requirements(requirements, ready.values())
+    return intersect_requirements(requirements, once_started.values())
 
 
 class Fit(Record):
-    """The result of a successful check that a pod fits a node that Karpenter plans to launch."""
+    """What a planned node would be like after a pod that fits is added.
+
+    It has the node's narrowed requirements, its remaining instance types, and the IDs of the
+    capacity reservations that it would hold.
+    """
 
     requirements: Requirements
     machines: frozenset[ParsedInstanceType]
@@ -221,56 +240,63 @@ class PlannedNode:
         change.
         """
         self.needs: ResourceAmounts = {}
+        """The total requests of `pods`. `finish` adds those of the DaemonSets."""
         self.min_values_relaxed = False
+        """Whether the node has fewer possible values of a label than `minValues` demands."""
         self.requirements: Requirements = intersect_requirements(
             template.requirements, (exact_requirement(HOSTNAME, host),)
         )
         self._taints = template.node_pool.spec.template.spec.taints
         self._shared = shared
+        # The host ports are copied, because this node's pods are added to them.
         self._daemons = tuple(
             replace(group, ports=group.ports.copy()) for group in template.daemons
         )
         self._volumes: ClaimsByDriver = {}
-        self._most_cpu = 0
+        self._max_cpu_for_pods = 0
+        """The millicores that the largest remaining instance type leaves beside DaemonSets."""
 
     def evidently_rejects(self, request: PodToProvision) -> bool:
-        """Return whether it lacks the pod's cpu or labels. `fit` is slower, as it says why."""
-        is_full = self.needs.get(CPU, 0) + request.needs.get(CPU, 0) > self._most_cpu
+        """Return whether the node lacks the cpu or labels for the pod: a shortcut before `fit`."""
+        is_full = self.needs.get(CPU, 0) + request.needs.get(CPU, 0) > self._max_cpu_for_pods
         return is_full or not are_compatible(self.requirements, request.requirements)
 
     def fit(self, request: PodToProvision, *, relax_min_values: bool) -> Fit | NodePoolRefusal:
         """Return the node's state with the pod added, or the reason why the pod does not fit.
 
-        If `relax_min_values` is set, missing the NodePool's `minValues` is not a failure.
+        The node is not changed; `add` does that. If `relax_min_values` is set, missing the
+        NodePool's `minValues` is not a failure.
         """
         pod = request.pod
         taints = untolerated_taints(self._taints, pod.spec.tolerations)
         if taints:
             return Untolerated(taints)
-        machines = self._with_volumes(request.volumes)
+        machines = self._types_that_can_attach(request.volumes)
         if isinstance(machines, NodePoolRefusal):
             return machines
         reason = mismatch(self.requirements, request.requirements, self.template.well_known)
         if reason is not None:
             return Incompatible(reason)
-        base = intersect_requirements(self.requirements, request.requirements.values())
+        with_pod = intersect_requirements(self.requirements, request.requirements.values())
+        # The pod's volumes may allow several places, such as zones. The first that works is taken.
         result: Fit | NodePoolRefusal | None = None
-        for places in request.volume_requirements:
-            result = self._fit_at(
-                request, machines, base, places, relax_min_values=relax_min_values
+        for volume_option in request.volume_requirements:
+            result = self._fit_with_volume_option(
+                request, machines, with_pod, volume_option, relax_min_values=relax_min_values
             )
             if isinstance(result, Fit):
                 break
-        assert result is not None
+        assert result is not None  # `volume_requirements` is never empty
         return result
 
     def add(self, request: PodToProvision, fit: Fit) -> None:
+        """Assign the pod to this node. `fit` is what the method `fit` has returned for the pod."""
         self.pods.append(request.pod)
-        if not self._most_cpu or len(fit.machines) < len(self.machines):
-            self._most_cpu = max(
-                each.allocatable.get(CPU, 0) - group.needs.get(CPU, 0)
+        if not self._max_cpu_for_pods or len(fit.machines) < len(self.machines):
+            self._max_cpu_for_pods = max(
+                machine.allocatable.get(CPU, 0) - group.needs.get(CPU, 0)
                 for group in self._daemons
-                for each in group.machines & fit.machines
+                for machine in group.machines & fit.machines
             )
         self.machines = fit.machines
         self._volumes = merge_claims(self._volumes, request.volumes)
@@ -298,60 +324,87 @@ class PlannedNode:
                 requirements, (exact_requirement(RESERVATION, *held),)
             )
         self.requirements = requirements
-        least: ResourceAmounts = {}
+        # The remaining instance types may run different DaemonSets. The lowest overhead counts.
+        least_overhead: ResourceAmounts = {}
         for group in self._daemons:
-            if not group.machines.isdisjoint(self.machines):
-                least = room.smallest(least, group.needs) if least else group.needs
-        self.needs = room.total(self.needs, least)
+            if group.machines.isdisjoint(self.machines):
+                continue
+            if least_overhead:
+                least_overhead = room.smallest(least_overhead, group.needs)
+            else:
+                least_overhead = group.needs
+        self.needs = room.total(self.needs, least_overhead)
 
-    def _with_volumes(self, more: ClaimsByDriver) -> frozenset[ParsedInstanceType] | TooManyVolumes:
-        if not more:
+    def _types_that_can_attach(
+        self, new_volumes: ClaimsByDriver
+    ) -> frozenset[ParsedInstanceType] | TooManyVolumes:
+        """Return the instance types that can attach these volumes too, or a refusal if none can."""
+        if not new_volumes:
             return self.machines
-        volumes = merge_claims(self._volumes, more)
-        able = frozenset(
-            machine
-            for machine in self.machines
-            if all(
-                len(claims) <= machine.volume_limits.get(driver, len(claims))
-                for driver, claims in volumes.items()
-            )
-        )
-        return able or _too_many(self.machines, volumes)
+        volumes = merge_claims(self._volumes, new_volumes)
+        remaining = frozenset(machine for machine in self.machines if _can_attach(machine, volumes))
+        return remaining or _volume_refusal(self.machines, volumes)
 
-    def _fit_at(
+    def _fit_with_volume_option(
         self,
         request: PodToProvision,
         machines: frozenset[ParsedInstanceType],
-        base: Requirements,
-        places: Requirements,
+        with_pod: Requirements,
+        volume_option: Requirements,
         *,
         relax_min_values: bool,
     ) -> Fit | NodePoolRefusal:
-        reason = mismatch(base, places, self.template.well_known)
+        """Do the rest of `fit` for one of the places that the pod's volumes allow.
+
+        `with_pod` are the node's requirements, already narrowed by those of the pod.
+        """
+        reason = mismatch(with_pod, volume_option, self.template.well_known)
         if reason is not None:
             return Incompatible(reason, of_volumes=True)
-        here = intersect_requirements(base, places.values())
-        domains = self._shared.topology.narrow(request.pod, self._taints, request.strict, here)
-        if isinstance(domains, NodePoolRefusal):
-            return domains
-        reason = mismatch(here, domains, self.template.well_known)
+        requirements = intersect_requirements(with_pod, volume_option.values())
+
+        # Topology spread and pod affinity may narrow the requirements further, as to one zone.
+        narrowed = self._shared.topology.narrow(
+            request.pod, self._taints, request.strict, requirements
+        )
+        if isinstance(narrowed, NodePoolRefusal):
+            return narrowed
+        reason = mismatch(requirements, narrowed, self.template.well_known)
         if reason is not None:
             return reason
-        here = intersect_requirements(here, domains.values())
+        requirements = intersect_requirements(requirements, narrowed.values())
+
         load = Load(self._daemons, self.needs, request)
-        left = self._shared.market.choose(machines, here, load, relax_min_values=relax_min_values)
-        if isinstance(left, NodePoolRefusal):
-            return left
-        able, choice = left
-        for key, count in choice.items():
-            here[key] = replace(here[key], min_values=count)
-        reservations = self._shared.reservations.available_to(self.host, able, here)
+        choice = self._shared.market.choose(
+            machines, requirements, load, relax_min_values=relax_min_values
+        )
+        if isinstance(choice, NodePoolRefusal):
+            return choice
+        remaining_types, unmet_min_values = choice
+        # A `minValues` that may be relaxed is lowered to the number of values on offer.
+        for key, count in unmet_min_values.items():
+            requirements[key] = replace(requirements[key], min_values=count)
+
+        reservations = self._shared.reservations.available_to(
+            self.host, remaining_types, requirements
+        )
         if isinstance(reservations, NodePoolRefusal):
             return reservations
-        return Fit(here, able, reservations)
+        return Fit(requirements, remaining_types, reservations)
 
 
-def _too_many(machines: Collection[ParsedInstanceType], volumes: ClaimsByDriver) -> TooManyVolumes:
+def _can_attach(machine: ParsedInstanceType, volumes: ClaimsByDriver) -> bool:
+    """Return whether the volumes are within the type's limits. A driver may have no limit."""
+    return all(
+        len(claims) <= machine.volume_limits.get(driver, len(claims))
+        for driver, claims in volumes.items()
+    )
+
+
+def _volume_refusal(
+    machines: Collection[ParsedInstanceType], volumes: ClaimsByDriver
+) -> TooManyVolumes:
+    """Return the refusal, naming a CSI driver if its limit is exceeded on every instance type."""
     for driver in sorted(volumes):
         count = len(volumes[driver])
         limits = [machine.volume_limits.get(driver, count) for machine in machines]
@@ -365,24 +418,25 @@ def node_of(planned: PlannedNode, name: str) -> Node:
 
     The cheapest of the possible instance types is used.
     """
-    wanted = planned.requirements
-    machine = sort_by_price(planned.machines, wanted)[0]
+    requirements = planned.requirements
+    machine = sort_by_price(planned.machines, requirements)[0]
     offerings = [
         offered
         for offered in machine.offerings
-        if offered.launchable and offered.is_compatible(wanted)
+        if offered.launchable and offered.is_compatible(requirements)
     ]
     offering = min(offerings, key=lambda offered: (offered.price, str(offered.requirements)))
-    decided = intersect_requirements(
-        intersect_requirements(wanted, machine.requirements.values()),
+    final_requirements = intersect_requirements(
+        intersect_requirements(requirements, machine.requirements.values()),
         offering.requirements.values(),
     )
+    # A label that may still have several values gets the first in alphabetical order.
     labels = {
         key: min(requirement.values)
-        for key, requirement in sorted(decided.items())
+        for key, requirement in sorted(final_requirements.items())
         if requirement.values and not requirement.complement
     }
-    labels |= _aliases(labels, planned.template.node_pool.provider)
+    labels |= _alias_labels(labels, planned.template.node_pool.provider)
     return Node(
         metadata=ObjectMeta(name=name, labels={**labels, HOSTNAME: name}),
         # Without a provider ID, later passes would not count the node against the limits.
@@ -395,37 +449,39 @@ def node_of(planned: PlannedNode, name: str) -> Node:
     )
 
 
-def _aliases(labels: Mapping[str, str], provider: str) -> dict[str, str]:
+def _alias_labels(labels: Mapping[str, str], provider: str) -> dict[str, str]:
     """Return extra node labels that duplicate a value in `labels` under another key.
 
     The kubelet and the cloud provider's disk driver add such labels, for example for the zone.
     """
-    others = {label for cloud in PROVIDERS.values() for label in cloud.zone_labels}
-    others -= set(PROVIDERS[provider].zone_labels)
+    other_clouds_labels = {label for cloud in PROVIDERS.values() for label in cloud.zone_labels}
+    other_clouds_labels -= set(PROVIDERS[provider].zone_labels)
     aliases = {
-        name: labels[alias]
-        for name, alias in ALIASES.items()
-        if alias in labels and name not in others
+        alias: labels[key]
+        for alias, key in ALIASES.items()
+        if key in labels and alias not in other_clouds_labels
     }
+    # Outside availability zones, an Azure node has the zone "0", but its disk driver writes "".
     if aliases.get(AZURE_DISK_ZONE) == AZURE_NO_ZONE:
         aliases[AZURE_DISK_ZONE] = ""
     return aliases
 
 
-def started_node(machine: StateNode) -> Node:
+def started_node(state: StateNode) -> Node:
     """Return the Ready node that a NodeClaim, or a node that is still starting, becomes."""
-    name = machine.node.name if machine.node is not None else machine.name
-    labels = {HOSTNAME: name, **machine.labels, REGISTERED: "true", INITIALIZED: "true"}
-    provider_id = machine.claim.status.provider_id if machine.claim is not None else ""
-    capacity = {key: value for key, value in machine.capacity.items() if key != room.NODES}
+    name = state.node.name if state.node is not None else state.name
+    labels = {HOSTNAME: name, **state.labels, REGISTERED: "true", INITIALIZED: "true"}
+    provider_id = state.claim.status.provider_id if state.claim is not None else ""
+    capacity = {key: value for key, value in state.capacity.items() if key != room.NODES}
     return Node(
         metadata=ObjectMeta(name=name, labels=labels),
-        spec=NodeSpec(provider_id=provider_id, taints=machine.taints),
+        spec=NodeSpec(provider_id=provider_id, taints=state.taints),
         status=NodeStatus(
-            capacity=_quantities(capacity), allocatable=_quantities(machine.allocatable)
+            capacity=_quantities(capacity), allocatable=_quantities(state.allocatable)
         ),
     )
 
 
 def _quantities(amounts: ResourceAmounts) -> dict[str, str | int | float]:
+    """Convert amounts in thousandths to the quantities of a Node's status."""
     return {name: room.to_quantity(name, value) for name, value in amounts.items()}

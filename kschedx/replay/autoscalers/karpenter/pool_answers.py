@@ -1,4 +1,12 @@
-"""Why each NodePool adds no node for a pod, and whether that is certain."""
+"""Says for each NodePool why Karpenter adds no node for a pod, and whether that is certain.
+
+The input is a `Plan`: the result of replaying one provisioning pass. A NodePool in it has either
+*refused* this pod, as for a taint, or is *skipped* for all pods, as when it is not Ready. Each
+becomes a `GroupAnswer`, which is not `decided` if the real Karpenter may know more than kschedx.
+
+An `Obstacle` is a limit or a failure that holds back a NodePool. It is blamed only if the NodePool
+would take the pod without it: raising a limit is no use if the pod is too large anyway.
+"""
 
 from collections.abc import Callable, Iterator
 from typing import Final
@@ -35,7 +43,7 @@ from kschedx.replay.autoscalers.karpenter.unknown_labels import unknown_labels
 from kschedx.replay.autoscalers.reasons import Reason, Why
 from kschedx.replay.autoscalers.scale_up import GroupAnswer, Obstacle, OwnPool, obstacle_in
 
-_CHECKS: Final = (
+_REFUSALS_IN_ORDER: Final = (
     LimitReached,
     Untolerated,
     Incompatible,
@@ -49,55 +57,67 @@ _CHECKS: Final = (
 
 The later the check that fails, the closer the pod is to getting a node.
 """
-_NO_TYPES: Final = (messages.NO_INSTANCE_TYPES, messages.ALL_TYPES_FILTERED_OUT)
-_SKIPPED: Final = {
+_NO_TYPES_MESSAGES: Final = (messages.NO_INSTANCE_TYPES, messages.ALL_TYPES_FILTERED_OUT)
+"""The reasons for skipping a NodePool that depend on which instance types are known."""
+_WHY_BY_SKIP_MESSAGE: Final = {
     messages.ALL_TYPES_FILTERED_OUT: Why.ALL_TYPES_FILTERED_OUT,
     messages.NO_INSTANCE_TYPES: Why.NO_KNOWN_TYPES,
     messages.STATIC: Why.STATIC,
     messages.BEING_DELETED: Why.BEING_DELETED,
 }
+"""kschedx's kind of reason for each message with which Karpenter skips a NodePool."""
 
 
 class PoolAnswers(Record):
-    """The answers of all NodePools for a pod that a pass has refused."""
+    """The answers of all NodePools for one pod that gets no node in the replay."""
 
     request: PodToProvision
     planned: Plan
     own: tuple[OwnPool, ...]
+    """The NodePools that the pod is meant for, judging by their labels and taints."""
     snapshot: Snapshot
     catalogue: Catalogue
+    """The known instance types. `catalogue.partial` names the NodePools that may have others."""
     launches: Launches
     plan_if_free: Callable[[str], Plan]
-    """The function that plans as if a NodePool were Ready, unlimited, and got all it orders."""
+    """Replays the pass as if the named NodePool were Ready, had no limits and were not sold out."""
 
     @property
     def _pod(self) -> Pod:
         return self.request.pod
 
     def all(self) -> Iterator[GroupAnswer]:
+        """Yield the answers of the NodePools that refuse the pod, then those of skipped ones."""
         refusals = self.planned.refusals_of(self._pod)
-        own = {each.name: each for each in self.own}
+        own_pools = {pool.name: pool for pool in self.own}
         for name in (*refusals, *self.planned.skipped):
-            answer = self._refusing(name, self.planned) if name in refusals else self._skipped(name)
-            pool = own.get(name)
-            if pool is not None and (obstacle := self._obstacle(name)):
-                answer = self._held_back(answer, obstacle)
-            # With pseudonyms, a well-known label looks like one that no NodePool defines.
-            may_suit = (pool is not None and pool.suits) or self.snapshot.redacted
-            yield replace(answer, is_own=pool is not None, decided=answer.decided or not may_suit)
+            if name in refusals:
+                answer = self._answer_for_refusal(name, self.planned)
+            else:
+                answer = self._answer_if_skipped(name)
+            own_pool = own_pools.get(name)
+            if own_pool is not None and (obstacle := self._obstacle(name)):
+                answer = self._answer_with_obstacle(answer, obstacle)
+            # Doubts do not matter for a NodePool whose labels or taints rule out the pod. A
+            # redacted snapshot cannot show that: a well-known label under a pseudonym looks like
+            # one that no NodePool defines.
+            may_suit = (own_pool is not None and own_pool.suits) or self.snapshot.redacted
+            decided = answer.decided or not may_suit
+            yield replace(answer, is_own=own_pool is not None, decided=decided)
 
     @property
     def has_misleading_event(self) -> bool:
-        """Whether Karpenter's message lists all its checks as failed, although only one is."""
-        return any(
-            isinstance(reason, NoInstanceType)
-            and not (
-                reason.tests.requirements_met or reason.tests.fits or reason.tests.has_offering
-            )
-            and not self._zones_unread(reason, self.planned.templates[name])
-            and name not in self.catalogue.partial
-            for name, reason in self.planned.refusals_of(self._pod).items()
-        )
+        """Whether Karpenter's event blames labels, size and offerings, although one is at fault."""
+        for name, refusal in self.planned.refusals_of(self._pod).items():
+            if not isinstance(refusal, NoInstanceType):
+                continue
+            checks = refusal.tests
+            if checks.requirements_met or checks.fits or checks.has_offering:
+                continue
+            zones_unread = self._reason_if_zones_unread(refusal, self.planned.templates[name])
+            if not zones_unread and name not in self.catalogue.partial:
+                return True
+        return False
 
     def _obstacle(self, name: str) -> Obstacle | None:
         """Return what holds the NodePool back, whether or not it would take the pod otherwise."""
@@ -109,14 +129,17 @@ class PoolAnswers(Record):
         refusal = self.planned.refusals_of(self._pod).get(name)
         return Obstacle.LIMIT if refusal is not None and is_limited(refusal) else None
 
-    def _held_back(self, answer: GroupAnswer, obstacle: Obstacle) -> GroupAnswer:
-        """Return the answer with its obstacle, or with the reason that would remain without it."""
+    def _answer_with_obstacle(self, answer: GroupAnswer, obstacle: Obstacle) -> GroupAnswer:
+        """Return an answer that blames the obstacle, if the pod would get a node without it."""
         name = answer.name
-        free = self.plan_if_free(answer.name)
-        node = free.new_node_for(self._pod)
+        unhindered_plan = self.plan_if_free(name)
+        node = unhindered_plan.new_node_for(self._pod)
         if node is None or node.template.name != name:
-            is_hidden = obstacle is not Obstacle.FAULT and name in free.refusals_of(self._pod)
-            return self._refusing(name, free) if is_hidden else answer
+            # Removing the obstacle would not help. Report the reason that would remain, except
+            # for a NodePool that is not Ready.
+            if obstacle is not Obstacle.FAULT and name in unhindered_plan.refusals_of(self._pod):
+                return self._answer_for_refusal(name, unhindered_plan)
+            return answer
         if obstacle is Obstacle.LIMIT:
             return replace(answer, obstacle=obstacle)
         if obstacle is Obstacle.FAULT:
@@ -128,80 +151,102 @@ class PoolAnswers(Record):
         )
         return GroupAnswer(name, reason, obstacle=obstacle)
 
-    def _refusing(self, name: str, planned: Plan) -> GroupAnswer:
-        refusal = planned.refusals_of(self._pod)[name]
-        template = planned.templates[name]
-        unread = self._zones_unread(refusal, template)
+    def _answer_for_refusal(self, name: str, plan: Plan) -> GroupAnswer:
+        """Return the answer of a NodePool that refuses the pod in `plan`."""
+        refusal = plan.refusals_of(self._pod)[name]
+        template = plan.templates[name]
+        zones_unread = self._reason_if_zones_unread(refusal, template)
         limits = self.snapshot.all(NodePool)[name].spec.limits
         return GroupAnswer(
             name,
-            unread or reason_of(refusal, template, limits, self.request),
-            not (unread or self._may_know_more(refusal, template)),
-            closeness=_CHECKS.index(type(refusal)) if type(refusal) in _CHECKS else 0,
+            zones_unread or reason_of(refusal, template, limits, self.request),
+            decided=not (zones_unread or self._may_know_more(refusal, template)),
+            closeness=_REFUSALS_IN_ORDER.index(type(refusal))
+            if type(refusal) in _REFUSALS_IN_ORDER
+            else 0,
         )
 
-    def _skipped(self, name: str) -> GroupAnswer:
+    def _answer_if_skipped(self, name: str) -> GroupAnswer:
         """Return the answer of a NodePool that Karpenter does not use for any pod."""
-        why = self.planned.skipped[name]
+        message = self.planned.skipped[name]
         node_pool = self.snapshot.all(NodePool)[name]
-        decided = not (name in self.catalogue.partial and why in _NO_TYPES)
+        decided = not (name in self.catalogue.partial and message in _NO_TYPES_MESSAGES)
         if labels := self.planned.too_few_values.get(name):
             return GroupAnswer(name, Why.TOO_FEW_VALUES.of(keys=tuple(labels)), decided)
-        if why == messages.OTHER_PROVIDER:
+        if message == messages.OTHER_PROVIDER:
             return GroupAnswer(name, Why.OTHER_PROVIDER.of(group=node_pool.provider), decided=False)
-        owner = node_class_of(node_pool, self.snapshot)
-        if why == messages.ALL_TYPES_FILTERED_OUT and owner is not None:
-            zones = template_requirements(node_pool).get(ZONE)
-            subnets = tuple(sorted({subnet.zone for subnet in owner.status.subnets}))
-            if zones and not zones.complement and subnets and zones.values.isdisjoint(subnets):
-                reason = Why.NO_SUBNET.of(allowed=tuple(sorted(zones.values)), subnets=subnets)
-                return GroupAnswer(name, reason, decided)
-        if why != messages.NOT_READY:
-            return GroupAnswer(name, Reason(_SKIPPED[why]), decided)
-        conditions = (*(owner.status.conditions if owner else ()), *node_pool.status.conditions)
-        states = (  # snapshots hold no messages
-            each.message or Why.CONDITION.of(type=each.type, state=each.reason or each.status)
-            for each in conditions
-            if each.status != "True"
-        )
-        return GroupAnswer(name, Why.NOT_READY.of(state=next(states, "")))
 
-    def _zones_unread(self, reason: NodePoolRefusal, template: Template) -> Reason | None:
+        node_class = node_class_of(node_pool, self.snapshot)
+        if message == messages.ALL_TYPES_FILTERED_OUT and node_class is not None:
+            # The cause may be that the node class has no subnet in any zone of the NodePool.
+            zones = template_requirements(node_pool).get(ZONE)
+            subnet_zones = tuple(sorted({subnet.zone for subnet in node_class.status.subnets}))
+            allowed_zones = zones.values if zones and not zones.complement else None
+            if (
+                allowed_zones is not None
+                and subnet_zones
+                and allowed_zones.isdisjoint(subnet_zones)
+            ):
+                reason = Why.NO_SUBNET.of(
+                    allowed=tuple(sorted(allowed_zones)), subnets=subnet_zones
+                )
+                return GroupAnswer(name, reason, decided)
+        if message != messages.NOT_READY:
+            return GroupAnswer(name, Reason(_WHY_BY_SKIP_MESSAGE[message]), decided)
+
+        # Quote the first failing condition, preferring those of the node class. A snapshot file
+        # holds no messages, so the condition's type and reason may have to do.
+        class_conditions = node_class.status.conditions if node_class else ()
+        failures = (
+            condition.message
+            or Why.CONDITION.of(type=condition.type, state=condition.reason or condition.status)
+            for condition in (*class_conditions, *node_pool.status.conditions)
+            if condition.status != "True"
+        )
+        return GroupAnswer(name, Why.NOT_READY.of(state=next(failures, "")))
+
+    def _reason_if_zones_unread(
+        self, refusal: NodePoolRefusal, template: Template
+    ) -> Reason | None:
         """Return a reason if the pod needs certain zones but the NodePool's zones are unknown.
 
-        They are unknown if its EC2NodeClass was not read.
+        They are unknown if its EC2NodeClass was not read. Otherwise return None.
         """
         node_class = template.node_pool.spec.template.spec.node_class_ref
-        wants_zone = (isinstance(reason, NoInstanceType) and ZONE in reason.requirements) or (
-            isinstance(reason, NoDomain) and reason.label == ZONE
-        )
-        if (
-            not wants_zone
-            or PROVIDERS[node_class.group].ec2 is None
-            or node_class_of(template.node_pool, self.snapshot) is not None
-        ):
+        lacks_type_in_zone = isinstance(refusal, NoInstanceType) and ZONE in refusal.requirements
+        fails_zone_rule = isinstance(refusal, NoDomain) and refusal.label == ZONE
+        if not lacks_type_in_zone and not fails_zone_rule:
+            return None
+        is_on_ec2 = PROVIDERS[node_class.group].ec2 is not None
+        if not is_on_ec2 or node_class_of(template.node_pool, self.snapshot) is not None:
             return None
         return Why.ZONES_NOT_READ.of(kind=node_class.kind, name=node_class.name)
 
-    def _may_know_more(self, reason: NodePoolRefusal, template: Template) -> bool:
+    def _may_know_more(self, refusal: NodePoolRefusal, template: Template) -> bool:
         """Return whether the real Karpenter might accept a pod that this model rejects.
 
         Karpenter may know labels, zones or instance types that kschedx does not.
         """
-        partial = template.name in self.catalogue.partial
-        if isinstance(reason, Incompatible) and isinstance(reason.reason, UnknownLabel):
-            unknown = PROVIDERS[template.node_pool.provider].unknown_labels
-            hidden = bool(unknown) and self.snapshot.redacted  # it has a pseudonym
-            return hidden or reason.reason.label.startswith(unknown)
-        if isinstance(reason, NoDomain):
-            return partial
-        if not isinstance(reason, NoInstanceType):
+        may_have_other_types = template.name in self.catalogue.partial
+        if isinstance(refusal, Incompatible) and isinstance(refusal.reason, UnknownLabel):
+            unknown_prefixes = PROVIDERS[template.node_pool.provider].unknown_labels
+            # In a redacted snapshot, a pseudonym may hide that the label has such a prefix.
+            may_be_hidden = bool(unknown_prefixes) and self.snapshot.redacted
+            return may_be_hidden or refusal.reason.label.startswith(unknown_prefixes)
+        if isinstance(refusal, NoDomain):
+            return may_have_other_types
+        if not isinstance(refusal, NoInstanceType):
             return False
-        absent = {key: r for key, r in reason.requirements.items() if r.operator == DOES_NOT_EXIST}
+        # The model lets a label of unknown value exist, although the real type may lack it.
+        must_be_absent = {
+            key: requirement
+            for key, requirement in refusal.requirements.items()
+            if requirement.operator == DOES_NOT_EXIST
+        }
         return (
-            partial
-            or bool(unknown_labels(absent, template.machines))
-            or any(_may_offer(name, amount, template) for name, amount in reason.needs.items())
+            may_have_other_types
+            or bool(unknown_labels(must_be_absent, template.machines))
+            or any(_may_offer(name, amount, template) for name, amount in refusal.needs.items())
         )
 
 
@@ -214,5 +259,5 @@ def _may_offer(resource: str, amount: int, template: Template) -> bool:
     machines = template.machines
     if resource == EPHEMERAL_STORAGE:  # the node class sets the size of the disk
         return all(machine.allocatable.get(resource, 0) < amount for machine in machines)
-    unknown = resource.startswith(UNKNOWN_RESOURCES)
-    return unknown and not any(resource in machine.capacity for machine in machines)
+    is_missing_from_table = resource.startswith(UNKNOWN_RESOURCES)
+    return is_missing_from_table and not any(resource in machine.capacity for machine in machines)

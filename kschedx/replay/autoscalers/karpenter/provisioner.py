@@ -1,5 +1,12 @@
 """One pass of Karpenter's provisioner, which assigns pending pods to existing or new nodes.
 
+This answers "which nodes would Karpenter launch now, and why does this pod get none?". The pods are
+taken from the largest to the smallest. Each is tried on the existing nodes, then on the nodes that
+the pass has already planned, and last on a new node of each NodePool. `Provisioner.plan` is the
+entry point, and returns a `Plan`.
+
+A `Template` is a NodePool prepared for the pass, and a `machine` is an instance type.
+
 Upstream: sigs.k8s.io/karpenter pkg/controllers/provisioning/provisioner.go,
 pkg/controllers/provisioning/scheduling/{scheduler,queue}.go (v1.15.0).
 Differences: upstream may try planned nodes in another order if they have the same number of pods.
@@ -99,13 +106,15 @@ class Plan(Record, dict=True):
     starting: tuple[StateNode, ...] = ()
     """The nodes and launched NodeClaims that are not initialized yet."""
     new: tuple[PlannedNode, ...] = ()
+    """The nodes that Karpenter would launch."""
     refused: Mapping[str, NodePoolRefusals] = field(default_factory=dict)
+    """The reasons for each pod that was tried but gets no node, by "namespace/name"."""
     templates: Mapping[str, Template] = field(default_factory=dict)
     """The usable NodePools with the instance types that they allow, by name."""
     left: Mapping[str, ResourceAmounts] = field(default_factory=dict)
-    """What the limits of each usable NodePool allow before the pass."""
+    """The unused part of each NodePool's limits when the pass begins, by NodePool name."""
     too_few_values: Mapping[str, Sequence[str]] = field(default_factory=dict)
-    """The labels whose minValues is not met, for each NodePool that is skipped for that."""
+    """For each NodePool that is skipped for an unmet `minValues`, the labels concerned."""
 
     def new_node_for(self, pod: Pod) -> PlannedNode | None:
         return self._new_by_pod.get(pod.key)
@@ -120,7 +129,7 @@ class Plan(Record, dict=True):
 
 
 class Provisioner:
-    """Karpenter with its instance types. A pass reuses what earlier passes have left unchanged."""
+    """Replays Karpenter with one list of instance types. It caches work between passes."""
 
     def __init__(
         self,
@@ -130,15 +139,16 @@ class Provisioner:
         self.settings = settings
         self.market = InstanceTypeFilter(machines)
         self._state = ClusterState()
-        self._empty_nodes = ClusterState().nodes
+        self._state_without_pods = ClusterState()
         self._censuses = Censuses()
-        self._without_pods = cached_for_last(self._make_input_without_pods)
-        self._first: tuple[Snapshot, Plan] | None = None
+        self._input_without_pods = cached_for_last(self._make_input_without_pods)
+        self._first_pass: tuple[Snapshot, Plan] | None = None
         self._templates = cached_for_recent(self._make_templates, _MAX_CACHED_TEMPLATES)
 
     def _make_templates(self, inputs: tuple[list[NodePool], list[Pod]]) -> Templates:
+        node_pools, daemon_pods = inputs  # one argument, because it is the key of a cache
         relax_min_values = not self.settings.strict_min_values
-        return Templates(self.market, *inputs, relax_min_values=relax_min_values)
+        return Templates(self.market, node_pools, daemon_pods, relax_min_values=relax_min_values)
 
     def plan(
         self,
@@ -146,60 +156,56 @@ class Provisioner:
         on_progress: Callable[[int, int], None] = lambda done, total: None,
     ) -> Plan:
         """Simulate one provisioning pass over all pending pods."""
-        # The diagnosis and each simulation begin with the same pass.
-        if self._first is not None and self._first[0].objects == snapshot.objects:
-            return self._first[1]
+        # The diagnosis and each simulation begin with the same pass, so the first plan is kept.
+        if self._first_pass is not None:
+            first_snapshot, first_plan = self._first_pass
+            if first_snapshot.objects == snapshot.objects:
+                return first_plan
         plan = self._plan(snapshot, on_progress)
-        self._first = self._first or (snapshot, plan)
+        self._first_pass = self._first_pass or (snapshot, plan)
         return plan
 
     def _plan(self, snapshot: Snapshot, on_progress: Callable[[int, int], None]) -> Plan:
         nodes = self._state.nodes(snapshot, snapshot.all(Pod))
         rejected: dict[str, str] = {}
         waiting: list[Pod] = []
-        passed_over: list[str] = []
+        not_considered: list[str] = []
         for pod in self._state.pods_without_node:
             if candidates.is_provisionable(pod):
-                why = messages.rejection(pod, snapshot)
-                if why:
-                    rejected[pod.key] = why
+                error = messages.rejection(pod, snapshot)
+                if error:
+                    rejected[pod.key] = error
                 else:
                     waiting.append(pod)
             elif not pod.terminal:
-                passed_over.append(pod.key)
-        waiting += [
-            pod
-            for node in nodes.by_name(nodes.being_deleted)
-            for pod in node.pods
-            if candidates.is_reschedulable(pod, snapshot)
-        ]
-        pools = snapshot.all(NodePool).values()
-        skipped = {
-            pool.name: why
-            for pool in pools
-            if (why := candidates.skip_reason(pool))
-            and (waiting or why != messages.NOT_READY)  # it asks only if there is a pod to place
-        }
-        node_pools = candidates.sort_node_pools(pool for pool in pools if pool.name not in skipped)
+                not_considered.append(pod.key)
+        # The pods on nodes that are being deleted need a new place too.
+        for node in nodes.by_name(nodes.being_deleted):
+            waiting += (pod for pod in node.pods if candidates.is_reschedulable(pod, snapshot))
+
+        all_pools = snapshot.all(NodePool).values()
+        skipped = _skip_reasons(all_pools, has_waiting_pods=bool(waiting))
+        node_pools = candidates.sort_node_pools(p for p in all_pools if p.name not in skipped)
         claims = snapshot.all(NodeClaim).values()
-        unplanned = Plan(
+        empty_plan = Plan(
             tuple(pool.name for pool in node_pools),
             skipped,
             rejected,
-            tuple(sorted(passed_over)),
+            tuple(sorted(not_considered)),
             waits_for_launch=any(not claim.status.provider_id for claim in claims),
             waiting=waiting,
         )
         if not node_pools or not waiting:
             refused = {pod.key: NodePoolRefusals(overall=messages.NO_NODE_POOLS) for pod in waiting}
-            return replace(unplanned, refused=refused)
-        templates = self._templates((_unlimited(node_pools), daemon_pods_of(snapshot)))
+            return replace(empty_plan, refused=refused)
+
+        templates = self._templates((_without_limits(node_pools), daemon_pods_of(snapshot)))
         limits = _limits_left(node_pools, nodes)
-        start = _PassInput(snapshot, nodes, templates, waiting, limits, self._censuses)
-        run = _Pass(start, self.market, self.settings)
+        pass_input = _PassInput(snapshot, nodes, templates, waiting, limits, self._censuses)
+        run = _Pass(pass_input, self.market, self.settings)
         refused = run.solve(waiting, on_progress)
         return replace(
-            unplanned,
+            empty_plan,
             node_pools=tuple(template.name for template in templates.usable),
             skipped=skipped | templates.skipped,
             too_few_values=templates.too_few_values,
@@ -207,61 +213,80 @@ class Provisioner:
             starting=tuple(nodes.by_name(nodes.starting)),
             new=tuple(run.planned),
             refused=refused,
-            left=start.limits,
+            left=pass_input.limits,
             templates={template.name: template for template in templates.usable},
         )
 
     def may_add_for(self, pod: Pod, snapshot: Snapshot) -> bool:
         """Return whether the pod could get a node that is new or still starting.
 
-        It is tried alone, without DaemonSets and without its rules about other pods. These can only
-        stand in its way, so False holds wherever the cluster's pods are.
+        The pod is tried alone: without other pods or DaemonSets, and without its spread and pod
+        affinity rules. Those could only stand in its way, so a result of False is certain however
+        the other pods are placed.
         """
         if messages.rejection(pod, snapshot):
             return False
-        alone = without_topology(pod)
-        start = replace(self._without_pods(snapshot), waiting=[alone])
-        request = request_of(alone, snapshot, self.settings)
-        refusal = _Pass(start, self.market, self.settings).try_pod(request)
-        return refusal is None or _is_deferred(refusal)
+        simplified_pod = without_topology(pod)
+        pass_input = replace(self._input_without_pods(snapshot), waiting=[simplified_pod])
+        request = request_of(simplified_pod, snapshot, self.settings)
+        refusals = _Pass(pass_input, self.market, self.settings).try_pod(request)
+        return refusals is None or _is_postponed(refusals)
 
     def _make_input_without_pods(self, snapshot: Snapshot) -> _PassInput:
+        """Return the input for `may_add_for`: no pods, and only the nodes that are starting."""
         pools = snapshot.all(NodePool).values()
         node_pools = candidates.sort_node_pools(p for p in pools if not candidates.skip_reason(p))
-        nodes = self._empty_nodes(snapshot, {})
+        nodes = self._state_without_pods.nodes(snapshot, {})
         starting = StateNodes({key: nodes.by_id[key] for key in nodes.starting})
-        templates = self._templates((_unlimited(node_pools), []))
+        templates = self._templates((_without_limits(node_pools), []))
         return _PassInput(snapshot, starting, templates, (), _limits_left(node_pools, nodes))
 
 
-def _unlimited(node_pools: Iterable[NodePool]) -> list[NodePool]:
-    """Return the NodePools without limits, so that a search for a limit reuses its templates."""
+def _skip_reasons(node_pools: Iterable[NodePool], *, has_waiting_pods: bool) -> dict[str, str]:
+    """Return Karpenter's message for each NodePool that it skips, by NodePool name."""
+    skipped = {}
+    for node_pool in node_pools:
+        message = candidates.skip_reason(node_pool)
+        # Karpenter checks whether a NodePool is Ready only if there is a pod to place.
+        if message and (has_waiting_pods or message != messages.NOT_READY):
+            skipped[node_pool.name] = message
+    return skipped
+
+
+def _without_limits(node_pools: Iterable[NodePool]) -> list[NodePool]:
+    """Return the NodePools without their limits.
+
+    Templates do not depend on limits, so passes that differ only in limits can share cached ones.
+    """
     return [node_pool.with_limits({}) for node_pool in node_pools]
 
 
 def _limits_left(node_pools: Iterable[NodePool], nodes: StateNodes) -> dict[str, ResourceAmounts]:
-    """Return what the limits of each NodePool allow beside its nodes."""
-    left: dict[str, ResourceAmounts] = {
+    """Return each NodePool's limits minus the capacity of its nodes, by NodePool name."""
+    unused: dict[str, ResourceAmounts] = {
         pool.name: to_thousandths(pool.spec.limits) for pool in node_pools
     }
-    for (name, capacity), ids in nodes.grouped(_pool_and_capacity).items():
-        if left.get(name):
-            total = {resource: each * len(ids) for resource, each in capacity}
-            left[name] = room.subtract(left[name], total)
-    return left
+    for (name, capacity), node_ids in nodes.grouped(_pool_and_capacity).items():
+        if unused.get(name):
+            total = {resource: amount * len(node_ids) for resource, amount in capacity}
+            unused[name] = room.subtract(unused[name], total)
+    return unused
 
 
 def _pool_and_capacity(node: StateNode) -> list[tuple[str, tuple[tuple[str, int], ...]]]:
+    """Return the node's key for `StateNodes.grouped`; empty if it counts against no limits."""
     name = node.labels.get(NODE_POOL)
     return [(name, tuple(node.capacity.items()))] if name and not node.is_being_deleted else []
 
 
-def _host(node: StateNode) -> list[str]:
+def _hostname_keys(node: StateNode) -> list[str]:
+    """Return the node's hostname for `StateNodes.grouped`; empty if it is being deleted."""
     return [] if node.is_being_deleted else [node.host]
 
 
-def _is_deferred(reason: NodePoolRefusals) -> bool:
-    return any(isinstance(refusal, Postponed) for refusal in reason.by_pool.values())
+def _is_postponed(refusals: NodePoolRefusals) -> bool:
+    """Return whether the pod only waits for a capacity reservation to become free."""
+    return any(isinstance(refusal, Postponed) for refusal in refusals.by_pool.values())
 
 
 class _PassInput(Record):
@@ -272,38 +297,40 @@ class _PassInput(Record):
     templates: Templates
     waiting: Sequence[Pod]
     limits: Mapping[str, ResourceAmounts]
+    """The unused part of each NodePool's limits, by NodePool name."""
     censuses: Censuses = field(default_factory=Censuses)
+    """A cache of the existing pods and domains that topology rules count."""
 
 
 class _Pass:
     """The mutable state of one provisioning pass."""
 
     def __init__(
-        self, start: _PassInput, market: InstanceTypeFilter, settings: KarpenterSettings
+        self, pass_input: _PassInput, market: InstanceTypeFilter, settings: KarpenterSettings
     ) -> None:
-        snapshot = start.snapshot
-        templates = start.templates
+        snapshot = pass_input.snapshot
+        templates = pass_input.templates
         self.planned: list[PlannedNode] = []
         self._snapshot = snapshot
         self._settings = settings
         self._templates = templates
-        self._limits = dict(start.limits)
+        self._limits = dict(pass_input.limits)
         self._topology = Topology(
             templates.domains,
-            start.censuses,
-            start.nodes,
-            start.waiting,
+            pass_input.censuses,
+            pass_input.nodes,
+            pass_input.waiting,
             snapshot.all(Namespace),
             preferences=settings.respect_preferences,
         )
         reservations = Reservations(templates.with_reservations)
         self._shared = SharedPassState(self._topology, reservations, market)
-        self._topology.register_hosts(start.nodes.grouped(_host))
+        self._topology.register_hosts(pass_input.nodes.grouped(_hostname_keys))
         shared = SharedByExisting(
-            snapshot, market, templates.daemon_pods, self._topology, start.limits.keys()
+            snapshot, market, templates.daemon_pods, self._topology, pass_input.limits.keys()
         )
-        self.existing = ExistingNodes(start.nodes, shared)
-        self._hosts = count(1)
+        self.existing = ExistingNodes(pass_input.nodes, shared)
+        self._host_numbers = count(1)
         self._refusal_cache: dict[tuple[str, str, int], NodePoolRefusal] = {}
         """A cache of the reasons why a NodePool rejected a pod.
 
@@ -322,17 +349,20 @@ class _Pass:
         queue = deque(requests)
         length_when_pushed: dict[str, int] = {}
         refused: dict[str, NodePoolRefusals] = {}
-        of_alike: dict[Hashable, NodePoolRefusals] = {}  # since the last pod was placed
+        # Until some pod is placed, the replicas of a failed pod would fail for the same reasons.
+        replica_refusals: dict[Hashable, NodePoolRefusals] = {}
+        # If a pod comes up again and the queue has not shrunk, a whole round has placed no pod.
         while queue and length_when_pushed.get(queue[0].pod.key) != len(queue):
             request = queue.popleft()
             on_progress(len(waiting) - len(queue), len(waiting))
-            reason = of_alike.get(request.replica_key) or self.try_pod(request)
-            if reason is None:
+            refusals = replica_refusals.get(request.replica_key) or self.try_pod(request)
+            if refusals is None:
                 refused.pop(request.pod.key, None)
-                of_alike.clear()
+                replica_refusals.clear()
                 continue
-            refused[request.pod.key] = of_alike[request.replica_key] = reason
-            self._topology.update(request.pod)
+            refused[request.pod.key] = refusals
+            replica_refusals[request.replica_key] = refusals
+            self._topology.update(request.pod)  # restores the rules that `try_pod` has dropped
             queue.append(request)
             length_when_pushed[request.pod.key] = len(queue)
         self._finish(refused)
@@ -341,11 +371,15 @@ class _Pass:
     def try_pod(self, request: PodToProvision) -> NodePoolRefusals | None:
         """Place the pod on a node, dropping its preferences one by one until it fits.
 
-        If it never fits, return the reason why the last try failed.
+        Return None if the pod is placed. If it never fits, return why the last try failed.
         """
         while True:
             reason = self._place(request)
-            if reason is None or reason.overall is messages.DEVICE_CLAIMS or _is_deferred(reason):
+            if reason is None:
+                return None
+            # Dropping preferences cannot help a pod with resource claims. A pod that waits for a
+            # reservation keeps them, because it may get the reservation later.
+            if reason.overall is messages.DEVICE_CLAIMS or _is_postponed(reason):
                 return reason
             relaxed = relax(request.pod, tolerate_preferences=self._templates.tolerate_preferences)
             if relaxed is None:
@@ -356,10 +390,12 @@ class _Pass:
             )
 
     def _place(self, request: PodToProvision) -> NodePoolRefusals | None:
+        """Put the pod on an existing, planned or new node. Return None if that succeeds."""
         if request.pod.spec.resource_claims:
             return NodePoolRefusals(overall=messages.DEVICE_CLAIMS)
         nodes = self.existing.candidates(request)
         charge_work(Units.POD_PROVISIONED + Units.NODE_OR_POD_PASSED * len(nodes))
+        # A rejection can be remembered unless it may depend on where other pods are placed.
         cacheable = not self._topology.concerns(request.pod)
         for existing in nodes:
             if cacheable and request.equivalence_key in existing.rejected_keys:
@@ -369,8 +405,8 @@ class _Pass:
             existing.rejected_keys.add(request.equivalence_key)
         self.planned.sort(key=lambda node: len(node.pods))
         for node in self.planned:
-            is_known = cacheable and request.equivalence_key in node.rejected_keys
-            if is_known or node.evidently_rejects(request):
+            was_rejected = cacheable and request.equivalence_key in node.rejected_keys
+            if was_rejected or node.evidently_rejects(request):
                 continue
             fit = node.fit(request, relax_min_values=False)
             if isinstance(fit, Fit):
@@ -383,9 +419,10 @@ class _Pass:
         return self._make_node(request, cacheable=cacheable)
 
     def _make_node(self, request: PodToProvision, *, cacheable: bool) -> NodePoolRefusals | None:
+        """Plan a new node for the pod in the first NodePool that can. Return None on success."""
         reasons: dict[str, NodePoolRefusal] = {}
         for template in self._templates.usable:
-            machines = self._within_limits(template)
+            machines = self._types_within_limits(template)
             if isinstance(machines, NodePoolRefusal):
                 reasons[template.name] = machines
                 continue
@@ -393,21 +430,22 @@ class _Pass:
             if cacheable and cache_key in self._refusal_cache:
                 reasons[template.name] = self._refusal_cache[cache_key]
                 continue
-            host = f"hostname-placeholder-{next(self._hosts):04}"
+            host = f"hostname-placeholder-{next(self._host_numbers):04}"
             node = PlannedNode(template, machines, host, self._shared)
             fit = node.fit(request, relax_min_values=not self._settings.strict_min_values)
             if isinstance(fit, Fit):
-                self._add(node, request, fit)
+                self._add_new_node(node, request, fit)
                 return None
             if isinstance(fit, NoInstanceType) and len(machines) < len(template.machines):
+                # The limits have ruled out some instance types, so they may be the real cause.
                 fit = replace(fit, left=self._limits[template.name])
             reasons[template.name] = fit
             if isinstance(fit, Postponed):
-                break
+                break  # Karpenter waits for the reservation instead of using a later NodePool
             self._refusal_cache[cache_key] = fit
         return NodePoolRefusals(reasons)
 
-    def _add(self, node: PlannedNode, request: PodToProvision, fit: Fit) -> None:
+    def _add_new_node(self, node: PlannedNode, request: PodToProvision, fit: Fit) -> None:
         """Add a new node with its first pod to the plan.
 
         The node counts against the NodePool's limits. Its instance type is not chosen yet, so the
@@ -424,11 +462,14 @@ class _Pass:
         used = self._shared.market.largest_capacity(node.machines)
         self._limits[name] = room.subtract(self._limits[name], used)
 
-    def _within_limits(self, template: Template) -> frozenset[ParsedInstanceType] | LimitReached:
-        left = self._limits[template.name]
-        if left.get(room.NODES, 1) == 0:
-            return LimitReached(template.name, left, nodes=True)
-        return template.machines_within(left) or LimitReached(template.name, left)
+    def _types_within_limits(
+        self, template: Template
+    ) -> frozenset[ParsedInstanceType] | LimitReached:
+        """Return the instance types that the NodePool's limits still allow, or else a refusal."""
+        unused_limits = self._limits[template.name]
+        if unused_limits.get(room.NODES, 1) == 0:
+            return LimitReached(template.name, unused_limits, nodes=True)
+        return template.machines_within(unused_limits) or LimitReached(template.name, unused_limits)
 
     def _finish(self, refused: dict[str, NodePoolRefusals]) -> None:
         """Finalize the planned nodes, and keep only the cheapest instance types for each.
@@ -443,9 +484,9 @@ class _Pass:
             if len(node.machines) > MAX_INSTANCE_TYPES:
                 cheapest = sort_by_price(node.machines, node.requirements)[:MAX_INSTANCE_TYPES]
                 node.machines = frozenset(cheapest)
-            choice = unmet_min_values(node.machines, node.requirements)
-            if choice and self._settings.strict_min_values:
-                reason = MinValuesNotMet(node.template.name, tuple(sorted(choice)))
+            unmet = unmet_min_values(node.machines, node.requirements)
+            if unmet and self._settings.strict_min_values:
+                reason = MinValuesNotMet(node.template.name, tuple(sorted(unmet)))
                 refused |= {pod.key: NodePoolRefusals(overall=reason) for pod in node.pods}
             else:
                 kept.append(node)
@@ -465,6 +506,7 @@ def request_of(pod: Pod, snapshot: Snapshot, settings: KarpenterSettings) -> Pod
 
 
 def _largest_first(request: PodToProvision) -> tuple[int, int, str, str]:
+    """Return Karpenter's sort key for pods: most cpu first, then most memory, then oldest."""
     metadata = request.pod.metadata
     needs = request.needs
     created = metadata.creation_timestamp or ""

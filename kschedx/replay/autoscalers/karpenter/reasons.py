@@ -1,7 +1,12 @@
-"""The one reason, with its numbers, why a NodePool creates no node for a pod.
+"""Turns Karpenter's refusal of a pod into one precise reason, with its numbers.
 
-Karpenter's own messages are misleading if several checks fail at once. For example, one message
-lists three causes even if none of them applies.
+Karpenter's own messages mislead: one says that no instance type met the requirements, had enough
+resources or had an offering, even if only the zone is wrong. So this module repeats the checks one
+at a time to find the one that fails, such as "the pod needs 96 cpu, and the largest type has 64".
+
+The result is a `Reason`: a kind (`Why`) with values, which is put into words elsewhere. A
+`Template` is a NodePool with the instance types (`machines`) and DaemonSets that its nodes can
+have.
 """
 
 from collections.abc import Collection, Iterable
@@ -34,11 +39,13 @@ from kschedx.replay.autoscalers.karpenter.room import ResourceAmounts
 from kschedx.replay.autoscalers.reasons import Reason, Why
 
 _MAX_COUNTS_SHOWN: Final = 3
-_WITHOUT_VALUES: Final[dict[type[NodePoolRefusal], Why]] = {
+"""The most topology domains, such as zones, whose pod counts a reason lists."""
+_PLAIN_REASONS: Final[dict[type[NodePoolRefusal], Why]] = {
     TooManyVolumes: Why.TOO_MANY_VOLUMES,
     Clashes: Why.NO_PLACE,
     Postponed: Why.RESERVATION_HELD,
 }
+"""The refusals whose reason needs no names or numbers."""
 
 
 def reason_of(
@@ -53,31 +60,37 @@ def reason_of(
         case LimitReached(nodes=True):
             return Why.NODE_LIMIT.of(limit=str(limits[room.NODES]))
         case LimitReached():
-            return _limit(refusal.left, limits, template.machines, Why.LIMIT)
+            return _exhausted_limit(refusal.left, limits, template.machines, Why.LIMIT)
         case NoDomain():
-            return _domains(refusal)
+            return _no_domain_reason(refusal)
         case NoInstanceType():
-            return _no_instance_type(refusal, template, limits, request)
-    why = _WITHOUT_VALUES.get(type(refusal))
+            return _no_instance_type_reason(refusal, template, limits, request)
+    why = _PLAIN_REASONS.get(type(refusal))
     return Reason(why) if why else Why.QUOTED.of(text=messages.refusal_text(refusal))
 
 
 def _labels(reason: UnknownLabel | Clashes, *, of_volumes: bool = False) -> Reason:
+    """Return the reason for a label that the NodePool lacks, or allows only with other values.
+
+    `of_volumes` is whether the pod's volumes require the label, and not the pod itself.
+    """
     if isinstance(reason, UnknownLabel):
         why = Why.VOLUME_LABEL_UNDEFINED if of_volumes else Why.POD_LABEL_UNDEFINED
         return why.of(label=reason.label)
     first = reason.clashes[0]
-    return (Why.VOLUME_LABEL_CLASH if of_volumes else Why.POD_LABEL_CLASH).of(
+    why = Why.VOLUME_LABEL_CLASH if of_volumes else Why.POD_LABEL_CLASH
+    return why.of(
         label=first.label,
-        wanted=_condition(first.wanted, Why.IN),
-        offered=_condition(first.offered, Why.VALUES),
+        wanted=_values_phrase(first.wanted, Why.IN),
+        offered=_values_phrase(first.offered, Why.VALUES),
     )
 
 
-def _condition(requirement: KarpenterRequirement, if_allowed: Why) -> Reason:
-    """Return the label values that a requirement allows or forbids.
+def _values_phrase(requirement: KarpenterRequirement, if_allowed: Why) -> Reason:
+    """Return a phrase for the label values that a requirement allows or forbids.
 
-    Other requirements, such as numeric bounds, are in Karpenter's own format.
+    `if_allowed` is the kind of phrase for a list of allowed values. Requirements that are no plain
+    list, such as numeric bounds, are quoted in Karpenter's own format.
     """
     limits = (requirement.at_least, requirement.at_most, requirement.min_values)
     if not requirement.values or any(limit is not None for limit in limits):
@@ -86,25 +99,33 @@ def _condition(requirement: KarpenterRequirement, if_allowed: Why) -> Reason:
     return why.of(text=messages.values_text(requirement, ", "))
 
 
-def _limit(
-    left: ResourceAmounts, limits: Amounts, machines: Collection[ParsedInstanceType], why: Why
+def _exhausted_limit(
+    unused_limits: ResourceAmounts,
+    limits: Amounts,
+    machines: Collection[ParsedInstanceType],
+    why: Why,
 ) -> Reason:
-    """Return the limit of which too little is left even for the smallest type in `machines`."""
-    for name, rest in sorted(left.items()):
+    """Return a reason of the kind `why` about a limit that even the smallest type would exceed.
+
+    If no single limit rules out all `machines`, the reason is about the limits in general.
+    """
+    for name, unused in sorted(unused_limits.items()):
         smallest = min(instance_type.capacity.get(name, 0) for instance_type in machines)
-        if smallest > rest and not to_milli(limits[name]):
+        if smallest <= unused:
+            continue
+        if not to_milli(limits[name]):
             return Why.LIMIT_OF_ZERO.of(resource=name, limit=str(limits[name]))
-        if smallest > rest:
-            return why.of(
-                resource=name,
-                limit=str(limits[name]),
-                used=room.format_amount(name, to_milli(limits[name]) - rest),
-                smallest=room.format_amount(name, smallest),
-            )
+        return why.of(
+            resource=name,
+            limit=str(limits[name]),
+            used=room.format_amount(name, to_milli(limits[name]) - unused),
+            smallest=room.format_amount(name, smallest),
+        )
     return Reason(Why.LIMITS)
 
 
-def _domains(refusal: NoDomain) -> Reason:
+def _no_domain_reason(refusal: NoDomain) -> Reason:
+    """Return the reason for a spread or affinity rule that no domain, such as a zone, meets."""
     label = refusal.label.removeprefix("topology.kubernetes.io/")
     counts = tuple(
         Why.DOMAIN_HAS.of(domain=domain, count=count)
@@ -114,40 +135,48 @@ def _domains(refusal: NoDomain) -> Reason:
     return Why.NO_DOMAIN.of(rule=refusal.rule, label=label, counts=shown)
 
 
-def _no_instance_type(
+def _no_instance_type_reason(
     refusal: NoInstanceType, template: Template, limits: Amounts, request: PodToProvision
 ) -> Reason:
-    """Return the first filter that leaves no instance type: labels, offerings, size and so on."""
+    """Return the reason for the first check that leaves no instance type for the pod.
+
+    The checks are: `minValues`, labels, offerings, host ports, the NodePool's limits, and size.
+    """
     if refusal.too_few_values:
         return Why.TOO_FEW_VALUES.of(keys=refusal.too_few_values)
     wanted = refusal.requirements
-    suit = [
+    with_labels = [
         instance_type
         for instance_type in template.machines
         if are_compatible(instance_type.requirements, wanted)
     ]
-    if not suit:
-        return _unmet(wanted.values(), template.machines)
-    sold = [instance_type for instance_type in suit if instance_type.has_offering(wanted)]
-    if not sold:
-        return _missing_offering(wanted, suit)
-    groups = [group for group in template.daemons if not group.machines.isdisjoint(sold)]
+    if not with_labels:
+        return _unmet_requirement(wanted.values(), template.machines)
+    with_offering = [
+        instance_type for instance_type in with_labels if instance_type.has_offering(wanted)
+    ]
+    if not with_offering:
+        return _missing_offering(wanted, with_labels)
+    groups = [group for group in template.daemons if not group.machines.isdisjoint(with_offering)]
     if all(group.ports.conflict(request.pod) for group in groups):
         return Reason(Why.HOST_PORT)
-    large = [
+    large_enough = [
         instance_type
-        for instance_type in sold
+        for instance_type in with_offering
         if room.fits(request.needs, instance_type.allocatable)
     ]
-    if refusal.left and large:
-        return _limit(refusal.left, limits, large, Why.LIMIT_FOR_POD)
-    return _too_large(sold, template, request)
+    if refusal.left and large_enough:  # `left` is set only if the limits ruled out some types
+        return _exhausted_limit(refusal.left, limits, large_enough, Why.LIMIT_FOR_POD)
+    return _too_large_reason(with_offering, template, request)
 
 
-def _unmet(
+def _unmet_requirement(
     wanted: Iterable[KarpenterRequirement], machines: Collection[ParsedInstanceType]
 ) -> Reason:
-    """Return the first requirement in `wanted` that none of the instance types meets."""
+    """Return a reason about the first requirement in `wanted` that no instance type meets.
+
+    If some type meets each requirement, the reason is that no type meets them all.
+    """
     for requirement in wanted:
         if all(clash(machine.requirements, {requirement.key: requirement}) for machine in machines):
             if requirement.key in (ZONE, CAPACITY_TYPE):
@@ -167,36 +196,39 @@ def _format_requirement(requirement: KarpenterRequirement) -> str:
 
 
 def _missing_offering(wanted: Requirements, machines: Collection[ParsedInstanceType]) -> Reason:
-    kinds = wanted[CAPACITY_TYPE].values if CAPACITY_TYPE in wanted else ()
+    """Return the reason that no type is offered in the wanted zones and capacity types."""
+    capacity_types = wanted[CAPACITY_TYPE].values if CAPACITY_TYPE in wanted else ()
     zones = wanted[ZONE].values if ZONE in wanted else frozenset()
-    sold = {
-        zone
-        for machine in machines
-        for offering in machine.offerings
-        if ZONE in offering.requirements
-        for zone in offering.requirements[ZONE].values
-    }
-    elsewhere = tuple(sorted(sold)) if zones and sold.isdisjoint(zones) else ()
+    offered_zones: set[str] = set()
+    for machine in machines:
+        for offering in machine.offerings:
+            if ZONE in offering.requirements:
+                offered_zones.update(offering.requirements[ZONE].values)
+    # The zones on offer are worth naming only if none of them is wanted.
+    other_zones = tuple(sorted(offered_zones)) if zones and offered_zones.isdisjoint(zones) else ()
     return Why.NOT_FOR_SALE.of(
-        kinds=tuple(sorted(kinds)), zones=tuple(sorted(zones)), offered=elsewhere
+        kinds=tuple(sorted(capacity_types)), zones=tuple(sorted(zones)), offered=other_zones
     )
 
 
-def _too_large(
+def _too_large_reason(
     machines: Collection[ParsedInstanceType], template: Template, request: PodToProvision
 ) -> Reason:
-    """Return which resource the pod needs more of than the largest instance type has."""
+    """Return a reason about a resource of which the pod needs more than any instance type has."""
     daemons = [group for group in template.daemons if not group.machines.isdisjoint(machines)]
     for name in sorted(request.needs):
-        need = request.needs[name]
+        requested = request.needs[name]
         largest = max(instance_type.allocatable.get(name, 0) for instance_type in machines)
-        taken = min((group.needs.get(name, 0) for group in daemons), default=0)
-        if need + taken <= largest:
+        daemon_overhead = min((group.needs.get(name, 0) for group in daemons), default=0)
+        if requested + daemon_overhead <= largest:
             continue
         if not largest:
             return Why.RESOURCE_UNKNOWN.of(resource=name)
-        asked = room.format_amount(name, need)
-        has = room.format_amount(name, largest)
-        beside = room.format_amount(name, taken) if taken else ""
-        return Why.TOO_LARGE.of(resource=name, asked=asked, daemons=beside, largest=has)
+        return Why.TOO_LARGE.of(
+            resource=name,
+            asked=room.format_amount(name, requested),
+            daemons=room.format_amount(name, daemon_overhead) if daemon_overhead else "",
+            largest=room.format_amount(name, largest),
+        )
+    # Some type has enough of each resource, but none has enough of all.
     return Reason(Why.TOO_LARGE_TOGETHER)

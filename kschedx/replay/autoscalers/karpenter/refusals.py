@@ -1,5 +1,9 @@
 """The reasons why Karpenter creates no node for a pod.
 
+Each class stands for one error of the real Karpenter, with the facts behind it. For example, a
+NodePool with a taint that the pod does not tolerate gives `Untolerated`. The checks return these
+records instead of raising them, and `reasons.py` turns them into reasons for the user.
+
 Upstream: sigs.k8s.io/karpenter pkg/controllers/provisioning/scheduling/{nodeclaim,topology,
 scheduler}.go, pkg/scheduling/{requirements,taints}.go (v1.15.0).
 """
@@ -28,6 +32,7 @@ class UnknownLabel(NodePoolRefusal):
 
     label: str
     resembles: str = ""
+    """A known label of which `label` may be a misspelling; empty if there is none."""
 
 
 class Clash(Record):
@@ -49,17 +54,22 @@ class Incompatible(NodePoolRefusal):
 
     reason: UnknownLabel | Clashes
     of_volumes: bool = False
+    """Whether the requirements are those of the pod's volumes, and not of the pod itself."""
 
 
 class NoDomain(NodePoolRefusal):
     """No topology domain, such as a zone, satisfies one of the pod's rules."""
 
     rule: str
+    """The kind of rule: "topology spread", "pod affinity" or "pod anti-affinity"."""
     label: str
+    """The rule's topology key."""
     counts: Mapping[str, int]
     """The number of matching pods in each topology domain."""
     pod_domains: KarpenterRequirement
+    """The domains that the pod's own requirements allow."""
     node_domains: KarpenterRequirement
+    """The domains in which the node is or could be launched."""
 
 
 class LimitReached(NodePoolRefusal):
@@ -69,6 +79,7 @@ class LimitReached(NodePoolRefusal):
     left: ResourceAmounts
     """The remaining amount of each resource that the NodePool limits."""
     nodes: bool = False
+    """Whether it is the limit on the number of nodes that is reached."""
 
 
 class TooManyVolumes(NodePoolRefusal):
@@ -80,7 +91,9 @@ class TooManyVolumes(NodePoolRefusal):
     It is empty if no single driver is the cause on all types.
     """
     volumes: int = 0
+    """The number of volumes of `driver` that the node would need to attach."""
     limit: int = 0
+    """The highest limit for `driver` among the instance types."""
 
 
 class PassedChecks(Record):
@@ -103,7 +116,9 @@ class NoInstanceType(NodePoolRefusal):
 
     tests: PassedChecks
     requirements: Requirements
+    """The label requirements of the NodePool and the pod together."""
     needs: ResourceAmounts
+    """The pod's resource requests, in thousandths."""
     daemons: tuple[Sequence[Pod], ...]
     """The DaemonSet pods of each group of instance types that was tried."""
     too_few_values: tuple[str, ...] = ()

@@ -1,4 +1,8 @@
-"""A pending pod with its requests and requirements, and the dropping of its preferences one by one.
+"""A pending pod as Karpenter sees it, and the dropping of its preferences one by one.
+
+Karpenter first treats a pod's preferences, such as a preferred zone, as if they were required. If
+the pod then gets no node, Karpenter *relaxes* it: it drops one preference and tries again. Several
+terms of a required node affinity are handled alike: only the first is tried, until it is dropped.
 
 Upstream: sigs.k8s.io/karpenter pkg/controllers/provisioning/scheduling/preferences.go (v1.15.0).
 """
@@ -24,6 +28,7 @@ class PodToProvision(Record, dict=True):
 
     pod: Pod
     needs: ResourceAmounts
+    """The pod's resource requests, in thousandths."""
     requirements: Requirements
     """The pod's requirements on node labels, including its highest-weighted preference."""
     strict: Requirements
@@ -32,6 +37,7 @@ class PodToProvision(Record, dict=True):
     Topology rules use these to decide which domains, such as zones, the pod can run in.
     """
     volumes: Mapping[str, frozenset[str]]
+    """The pod's PersistentVolumeClaims ("namespace/name"), by CSI driver."""
     volume_requirements: tuple[Requirements, ...]
     """The node labels that the pod's volumes require, as a tuple of options.
 
@@ -49,7 +55,10 @@ class PodToProvision(Record, dict=True):
 
     @cached_property
     def replica_key(self) -> Hashable:
-        """A key that is equal for pods to which the same rules about other pods apply too."""
+        """A key that is equal for interchangeable pods, including their labels.
+
+        Unlike with `equivalence_key`, the same spread and affinity rules then apply to them.
+        """
         return replica_key(self.pod)
 
     def with_relaxed_pod(self, pod: Pod, *, preferences: bool) -> PodToProvision:
@@ -64,6 +73,7 @@ class PodToProvision(Record, dict=True):
 
 
 ANY_PREFERENCE: Final = Toleration(operator="Exists", effect=PREFER_NO_SCHEDULE)
+"""A toleration for every PreferNoSchedule taint."""
 
 
 def relax(pod: Pod, *, tolerate_preferences: bool) -> Pod | None:
@@ -77,11 +87,13 @@ def relax(pod: Pod, *, tolerate_preferences: bool) -> Pod | None:
     if relaxed is not None:
         return pod.with_spec(affinity=relaxed)
     spreads = pod.spec.topology_spread_constraints
-    for place, constraint in enumerate(spreads):
+    for index, constraint in enumerate(spreads):
         if constraint.when_unsatisfiable == "ScheduleAnyway":
-            left = list(spreads)
-            left[place] = left[-1]
-            return pod.with_spec(topology_spread_constraints=tuple(left[:-1]))
+            # Karpenter moves the last constraint into the gap, which affects what is dropped next.
+            remaining = list(spreads)
+            remaining[index] = remaining[-1]
+            remaining.pop()
+            return pod.with_spec(topology_spread_constraints=tuple(remaining))
     if tolerate_preferences and ANY_PREFERENCE not in pod.spec.tolerations:
         return pod.with_spec(tolerations=(*pod.spec.tolerations, ANY_PREFERENCE))
     return None
@@ -99,36 +111,43 @@ def without_first_term(pod: Pod) -> Pod | None:
     Return None if it has fewer than two terms.
     """
     affinity = pod.spec.affinity
-    relaxed = _next_term(affinity) if affinity is not None else None
+    relaxed = _drop_first_required_term(affinity) if affinity is not None else None
     return pod.with_spec(affinity=relaxed) if relaxed is not None else None
 
 
-def _next_term(affinity: Affinity) -> Affinity | None:
-    nodes = affinity.node_affinity
-    if nodes is None or nodes.required is None or len(nodes.required.node_selector_terms) < 2:
+def _drop_first_required_term(affinity: Affinity) -> Affinity | None:
+    """Return the affinity without its first required node term; None unless there are several."""
+    node_affinity = affinity.node_affinity
+    if (
+        node_affinity is None
+        or node_affinity.required is None
+        or len(node_affinity.required.node_selector_terms) < 2
+    ):
         return None
-    terms = nodes.required.node_selector_terms[1:]
-    required = replace(nodes.required, node_selector_terms=terms)
-    return replace(affinity, node_affinity=replace(nodes, required=required))
+    terms = node_affinity.required.node_selector_terms[1:]
+    required = replace(node_affinity.required, node_selector_terms=terms)
+    return replace(affinity, node_affinity=replace(node_affinity, required=required))
 
 
 def _relax_affinity(affinity: Affinity) -> Affinity | None:
-    relaxed = _next_term(affinity)
+    """Return the affinity with one term dropped, in Karpenter's order; None if none can be."""
+    relaxed = _drop_first_required_term(affinity)
     if relaxed is not None:
         return relaxed
-    near = affinity.pod_affinity
-    apart = affinity.pod_anti_affinity
-    nodes = affinity.node_affinity
-    if near is not None and near.preferred:
-        return replace(affinity, pod_affinity=_without_heaviest(near))
-    if apart is not None and apart.preferred:
-        return replace(affinity, pod_anti_affinity=_without_heaviest(apart))
-    if nodes is not None and nodes.preferred:
-        left = sorted(nodes.preferred, key=lambda term: -term.weight)[1:]
-        return replace(affinity, node_affinity=replace(nodes, preferred=tuple(left)))
+    pod_affinity = affinity.pod_affinity
+    anti_affinity = affinity.pod_anti_affinity
+    node_affinity = affinity.node_affinity
+    if pod_affinity is not None and pod_affinity.preferred:
+        return replace(affinity, pod_affinity=_without_heaviest(pod_affinity))
+    if anti_affinity is not None and anti_affinity.preferred:
+        return replace(affinity, pod_anti_affinity=_without_heaviest(anti_affinity))
+    if node_affinity is not None and node_affinity.preferred:
+        remaining = sorted(node_affinity.preferred, key=lambda term: -term.weight)[1:]
+        return replace(affinity, node_affinity=replace(node_affinity, preferred=tuple(remaining)))
     return None
 
 
-def _without_heaviest(side: PodAffinity) -> PodAffinity:
-    left = sorted(side.preferred, key=lambda term: -term.weight)[1:]
-    return replace(side, preferred=tuple(left))
+def _without_heaviest(affinity: PodAffinity) -> PodAffinity:
+    """Return a pod affinity or anti-affinity without its preferred term of the highest weight."""
+    remaining = sorted(affinity.preferred, key=lambda term: -term.weight)[1:]
+    return replace(affinity, preferred=tuple(remaining))

@@ -1,5 +1,9 @@
 """Karpenter's requirements on node labels, which are intersected as pods are added to a node.
 
+Karpenter describes NodePools, instance types, pods and nodes in one way: by the set of values that
+each node label may have. If a NodePool allows "zone in (a, b)" and a pod requires "zone notin (a)",
+their intersection "zone in (b)" is what a new node for that pod must meet.
+
 Upstream: sigs.k8s.io/karpenter pkg/scheduling/{requirement,requirements}.go (v1.15.0).
 """
 
@@ -26,6 +30,7 @@ from kschedx.model.ecosystem.karpenter import ALIASES, AZURE_DISK_ZONE, AZURE_NO
 
 _AT_LEAST: Final = "Gte"
 AT_MOST: Final = "Lte"
+"""Gte and Lte are operators that Karpenter has in addition to those of Kubernetes."""
 
 
 class KarpenterRequirement(Record):
@@ -36,24 +41,27 @@ class KarpenterRequirement(Record):
     complement: bool = False
     """Whether `values` lists the forbidden values instead of the allowed ones."""
     at_least: int | None = None
+    """The inclusive lower bound for a label with an integer value; None if there is none."""
     at_most: int | None = None
+    """The inclusive upper bound for a label with an integer value; None if there is none."""
     min_values: int | None = None
     """The minimum number of distinct values that have to remain available (minValues)."""
 
     def allows(self, value: str) -> bool:
-        return (value in self.values) is not self.complement and _within(
-            value, self.at_least, self.at_most
-        )
+        is_listed = value in self.values
+        is_in_set = not is_listed if self.complement else is_listed
+        return is_in_set and _is_within_bounds(value, self.at_least, self.at_most)
 
     def intersect(self, other: KarpenterRequirement) -> KarpenterRequirement:
-        low, high = _tighter(self, other)
+        """Return the requirement that allows only the values which both requirements allow."""
+        low, high = _tightest_bounds(self, other)
         min_values = max(
             (n for n in (self.min_values, other.min_values) if n is not None), default=None
         )
         if low is not None and high is not None and low > high:
-            return KarpenterRequirement(self.key, min_values=min_values)
-        others = self.complement and other.complement
-        if others:
+            return KarpenterRequirement(self.key, min_values=min_values)  # allows no value
+        is_complement = self.complement and other.complement
+        if is_complement:
             values = self.values | other.values
         elif self.complement:
             values = other.values - self.values
@@ -62,13 +70,14 @@ class KarpenterRequirement(Record):
         else:
             values = self.values & other.values
         if low is not None or high is not None:
-            values = frozenset(value for value in values if _within(value, low, high))
-        if not others:
+            values = frozenset(value for value in values if _is_within_bounds(value, low, high))
+        if not is_complement:  # the bounds have been applied to the list of allowed values
             low = high = None
-        return KarpenterRequirement(self.key, values, others, low, high, min_values)
+        return KarpenterRequirement(self.key, values, is_complement, low, high, min_values)
 
     def intersects(self, other: KarpenterRequirement) -> bool:
-        low, high = _tighter(self, other)
+        """Return whether some value is allowed by both requirements."""
+        low, high = _tightest_bounds(self, other)
         if low is not None and high is not None and low > high:
             return False
         if self.complement and other.complement:
@@ -80,7 +89,7 @@ class KarpenterRequirement(Record):
             values = self.values & other.values
         if low is None and high is None:
             return bool(values)
-        return any(_within(value, low, high) for value in values)
+        return any(_is_within_bounds(value, low, high) for value in values)
 
     @property
     def operator(self) -> str:
@@ -97,25 +106,27 @@ Requirements = Mapping[str, KarpenterRequirement]
 """Requirements on a node's labels, by label key."""
 
 
-def _tighter(
-    one: KarpenterRequirement, other: KarpenterRequirement
+def _tightest_bounds(
+    first: KarpenterRequirement, second: KarpenterRequirement
 ) -> tuple[int | None, int | None]:
-    low = one.at_least
-    high = one.at_most
-    if low is None or (other.at_least is not None and other.at_least > low):
-        low = other.at_least
-    if high is None or (other.at_most is not None and other.at_most < high):
-        high = other.at_most
+    """Return the higher of the lower bounds, and the lower of the upper bounds."""
+    low = first.at_least
+    high = first.at_most
+    if low is None or (second.at_least is not None and second.at_least > low):
+        low = second.at_least
+    if high is None or (second.at_most is not None and second.at_most < high):
+        high = second.at_most
     return low, high
 
 
-def _within(value: str, low: int | None, high: int | None) -> bool:
+def _is_within_bounds(value: str, low: int | None, high: int | None) -> bool:
+    """Return whether the value is within the bounds. If there is a bound, it must be an integer."""
     if low is None and high is None:
         return True
     number = parse_integer(value)
-    return (
-        number is not None and (low is None or number >= low) and (high is None or number <= high)
-    )
+    if number is None:
+        return False
+    return (low is None or number >= low) and (high is None or number <= high)
 
 
 @lru_cache(maxsize=65536)
@@ -128,11 +139,10 @@ def exact_requirement(key: str, *values: str) -> KarpenterRequirement:
 
 
 def _normalize_values(key: str, values: Iterable[str]) -> frozenset[str]:
-    return (
-        frozenset(value or AZURE_NO_ZONE for value in values)
-        if key == AZURE_DISK_ZONE
-        else frozenset(values)
-    )
+    if key == AZURE_DISK_ZONE:
+        # For "no zone", Azure's disk driver writes "", while the node's zone label has "0".
+        return frozenset(value or AZURE_NO_ZONE for value in values)
+    return frozenset(values)
 
 
 @lru_cache
@@ -153,6 +163,7 @@ def requirement_of(item: NodeSelectorRequirement) -> KarpenterRequirement:
         return _bound_requirement(
             key, item.operator, parse_integer(item.values[0]) or 0, min_values
         )
+    # NotIn forbids its values, and Exists forbids none.
     values = _normalize_values(item.key, item.values if item.operator == NOT_IN else ())
     return KarpenterRequirement(key, values, complement=True, min_values=min_values)
 
@@ -160,8 +171,9 @@ def requirement_of(item: NodeSelectorRequirement) -> KarpenterRequirement:
 def _bound_requirement(
     key: str, operator: str, bound: int, min_values: int | None
 ) -> KarpenterRequirement:
+    """Convert Gt, Lt, Gte or Lte to a requirement with an inclusive bound."""
     if operator == GREATER_THAN:
-        if bound == MAX_INT64:
+        if bound == MAX_INT64:  # no 64-bit integer is greater, so no value is allowed
             return KarpenterRequirement(key)
         bound += 1
     if operator == LESS_THAN:

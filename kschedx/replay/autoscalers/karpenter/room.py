@@ -1,5 +1,9 @@
 """Resource arithmetic as Karpenter does it, with exact amounts in thousandths.
 
+It is used to decide whether pods fit a node, and whether a node fits a NodePool's limits. Every
+resource is counted in thousandths of its unit: one cpu, one byte and one pod are each 1000. "Room"
+means free resources.
+
 Upstream: sigs.k8s.io/karpenter pkg/utils/resources/resources.go (v1.15.0).
 """
 
@@ -23,8 +27,8 @@ ResourceAmounts = Mapping[str, int]
 def total(*amounts: ResourceAmounts) -> dict[str, int]:
     """Add up several maps of resource amounts, resource by resource."""
     result: dict[str, int] = {}
-    for each in amounts:
-        for name, value in each.items():
+    for summand in amounts:
+        for name, value in summand.items():
             result[name] = result.get(name, 0) + value
     return result
 
@@ -37,16 +41,16 @@ def subtract(room: ResourceAmounts, taken: ResourceAmounts) -> dict[str, int]:
 def largest(amounts: Iterable[ResourceAmounts]) -> dict[str, int]:
     """Merge several maps of resource amounts, keeping the largest amount of each resource."""
     result: dict[str, int] = {}
-    for each in amounts:
-        for name, value in each.items():
-            if value > result.get(name, value - 1):
+    for candidate in amounts:
+        for name, value in candidate.items():
+            if name not in result or value > result[name]:
                 result[name] = value
     return result
 
 
-def smallest(one: ResourceAmounts, other: ResourceAmounts) -> dict[str, int]:
+def smallest(first: ResourceAmounts, second: ResourceAmounts) -> dict[str, int]:
     """Return the smaller amount for each resource that appears in both mappings."""
-    return {name: min(value, other[name]) for name, value in one.items() if name in other}
+    return {name: min(value, second[name]) for name, value in first.items() if name in second}
 
 
 def fits(need: ResourceAmounts, room: ResourceAmounts) -> bool:

@@ -1,5 +1,10 @@
 """Karpenter's view of nodes that exist or are starting.
 
+Karpenter creates a NodeClaim, and the cloud launches an instance for it. The instance then
+*registers* as a Node, and is *initialized* once it is ready for pods. Karpenter counts on the node
+from the launch on, so that it does not launch a second one for the same pods. `StateNode` therefore
+takes labels, taints and resources from the NodeClaim until the Node has its own.
+
 Upstream: sigs.k8s.io/karpenter pkg/controllers/state/statenode.go (v1.15.0).
 """
 
@@ -33,8 +38,10 @@ _EPHEMERAL_TAINTS: Final = frozenset(
     }
 )
 """The (key, effect) of the taints that are removed automatically while a node starts."""
-_READINESS: Final = "readiness.k8s.io/"
-_TERMINATING: Final = "InstanceTerminating"
+_READINESS_TAINT_PREFIX: Final = "readiness.k8s.io/"
+"""Taints with this key prefix also count as temporary while a node starts."""
+_INSTANCE_TERMINATING: Final = "InstanceTerminating"
+"""The type of the NodeClaim condition that says that its instance is being terminated."""
 
 
 class StateNode:
@@ -52,14 +59,14 @@ class StateNode:
     @cached_property
     def registered(self) -> bool:
         """Whether the node has registered with the cluster; always true without a NodeClaim."""
-        return self.claim is None or self._has(REGISTERED)
+        return self.claim is None or self._node_label_is_true(REGISTERED)
 
     @cached_property
     def initialized(self) -> bool:
         """Whether the node is Ready and free of startup taints; always true without a NodeClaim."""
-        return self.claim is None or self._has(INITIALIZED)
+        return self.claim is None or self._node_label_is_true(INITIALIZED)
 
-    def _has(self, label: str) -> bool:
+    def _node_label_is_true(self, label: str) -> bool:
         return self.node is not None and self.node.labels.get(label) == "true"
 
     @cached_property
@@ -83,6 +90,7 @@ class StateNode:
 
     @cached_property
     def host(self) -> str:
+        """The value of the node's hostname label, or else its name."""
         return self.labels.get(HOSTNAME) or self.name
 
     @cached_property
@@ -92,12 +100,13 @@ class StateNode:
 
     @cached_property
     def node_requirements(self) -> Requirements:
-        """The labels of its Node as requirements, also before that has registered."""
+        """The labels of the Node object as requirements, even if it has not registered yet."""
         assert self.node is not None
         return self.requirements if self.registered else requirements_from_labels(self.node.labels)
 
     @cached_property
     def requirements_with_host(self) -> Requirements:
+        """The node's labels as requirements, always including the hostname label."""
         return intersect_requirements(self.requirements, (exact_requirement(HOSTNAME, self.host),))
 
     @cached_property
@@ -106,7 +115,7 @@ class StateNode:
         if self.claim is None:
             return self.node is not None and self.node.metadata.deletion_timestamp is not None
         return self.claim.metadata.deletion_timestamp is not None or any(
-            condition.type == _TERMINATING and condition.status == "True"
+            condition.type == _INSTANCE_TERMINATING and condition.status == "True"
             for condition in self.claim.status.conditions
         )
 
@@ -121,12 +130,13 @@ class StateNode:
             taints = self.node.spec.taints
         if self.initialized:
             return taints
-        declared = {(taint.key, taint.effect) for taint in self.claim.spec.startup_taints}
+        startup_taints = {(taint.key, taint.effect) for taint in self.claim.spec.startup_taints}
+        temporary = _EPHEMERAL_TAINTS | startup_taints
         return tuple(
             taint
             for taint in taints
-            if (taint.key, taint.effect) not in _EPHEMERAL_TAINTS | declared
-            and not taint.key.startswith(_READINESS)
+            if (taint.key, taint.effect) not in temporary
+            and not taint.key.startswith(_READINESS_TAINT_PREFIX)
         )
 
     @cached_property
@@ -141,14 +151,16 @@ class StateNode:
     def allocatable(self) -> dict[str, int]:
         return self._amounts("allocatable")
 
-    def _amounts(self, which: str) -> dict[str, int]:
+    def _amounts(self, status_field: str) -> dict[str, int]:
         """Return the node's "capacity" or "allocatable" resources, in thousandths.
 
         Until the node is initialized, missing or zero values are taken from its NodeClaim.
         """
-        amounts = to_thousandths(getattr(self.node.status, which)) if self.node is not None else {}
+        amounts = (
+            to_thousandths(getattr(self.node.status, status_field)) if self.node is not None else {}
+        )
         if not self.initialized and self.claim is not None:
-            for name, value in to_thousandths(getattr(self.claim.status, which)).items():
+            for name, value in to_thousandths(getattr(self.claim.status, status_field)).items():
                 amounts[name] = amounts.get(name) or value
         return amounts
 
@@ -163,17 +175,18 @@ class StateNode:
 
     @cached_property
     def taken_by_daemons(self) -> ResourceAmounts:
-        return room.total(*(room.requests_of(pod) for pod in self.pods if _of_daemon_set(pod)))
+        """The total requests of the DaemonSet pods on the node."""
+        return room.total(*(room.requests_of(pod) for pod in self.pods if _is_daemon_set_pod(pod)))
 
     @cached_property
     def pods_by_namespace(self) -> Mapping[str, Sequence[Pod]]:
-        found: dict[str, list[Pod]] = {}
+        by_namespace: dict[str, list[Pod]] = {}
         for pod in self.pods:
-            found.setdefault(pod.namespace, []).append(pod)
-        return found
+            by_namespace.setdefault(pod.namespace, []).append(pod)
+        return by_namespace
 
 
-def _of_daemon_set(pod: Pod) -> bool:
+def _is_daemon_set_pod(pod: Pod) -> bool:
     return any(
         owner.kind == "DaemonSet" and owner.api_version == "apps/v1"
         for owner in pod.metadata.owner_references

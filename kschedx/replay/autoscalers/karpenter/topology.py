@@ -1,7 +1,10 @@
 """Karpenter's handling of topology spread, pod affinity and pod anti-affinity.
 
-Each rule counts its pods by domain, such as by zone. Unlike kube-scheduler, Karpenter also counts
-domains that have no node yet, if a NodePool or one of its instance types offers them.
+These rules decide where a new node must be: if app=web is spread over zones and zone c has the
+fewest such pods, the next node for it is launched in zone c. A *rule* (`TopologyGroup`) is one
+spread constraint or affinity term, and counts its matching pods by *domain*, such as by zone.
+Unlike kube-scheduler, Karpenter also counts domains that have no node yet, if a NodePool or one of
+its instance types offers them.
 
 Upstream: sigs.k8s.io/karpenter pkg/controllers/provisioning/scheduling/{topology,
 topologydomaingroup}.go (v1.15.0).
@@ -45,7 +48,7 @@ from kschedx.replay.autoscalers.karpenter.upstream_messages import AFFINITY, ANT
 
 
 class Topology:
-    """The spread and affinity rules of all pods in one provisioning pass."""
+    """The spread and affinity rules of all pods, during one pass over the pending pods."""
 
     def __init__(  # noqa: PLR0913 - one is an option
         self,
@@ -60,28 +63,32 @@ class Topology:
         """Index the existing pods and nodes for topology spread and pod affinity rules.
 
         `waiting` are the pods to place, which may still be on one of the `nodes`. `domains` are the
-        places, such as zones, where new nodes can be created. `preferences` says whether preferred
-        rules count too.
+        places, such as zones, where new nodes can be created. `censuses` caches the counts on
+        existing nodes. `preferences` says whether preferred rules count too.
         """
         self._domains = domains
         self._censuses = censuses
         self._nodes = nodes
-        self._moving = {pod.key for pod in waiting}
-        self._waiting_in = {pod.namespace for pod in waiting}
+        self._waiting_keys = {pod.key for pod in waiting}
+        self._waiting_namespaces = {pod.namespace for pod in waiting}
         self._namespaces = namespaces
         self._preferences = preferences
-        self._of_replicas: dict[Hashable, list[TopologyGroup]] = {}
+        self._rules_by_replica_key: dict[Hashable, list[TopologyGroup]] = {}
+        """A cache of the rules of interchangeable pods, by their `replica_key`."""
         self._rules = _Rules()
         self._inverse_anti_affinities = _Rules()
         """The required anti-affinity rules of all pods, used to keep other pods away from them.
 
         If a new pod matches the rule of pod A, it must not be placed in A's topology domain.
         """
-        groups = nodes.grouped(_repelled_namespaces)
-        repelling = set[str]().union(*(groups.get(name, ()) for name in (None, *self._waiting_in)))
-        for state in nodes.by_name(repelling):
+        # Visit only the nodes with a pod whose anti-affinity covers a waiting pod's namespace.
+        ids_by_namespace = nodes.grouped(_repelled_namespaces)
+        repelling_ids: set[str] = set()
+        for namespace in (None, *self._waiting_namespaces):
+            repelling_ids.update(ids_by_namespace.get(namespace, ()))
+        for state in nodes.by_name(repelling_ids):
             for pod in state.pods:
-                if pod.spec.affinity and state.node and pod.key not in self._moving:
+                if pod.spec.affinity and state.node and pod.key not in self._waiting_keys:
                     self._add_inverse_anti_affinity(pod, state.node.labels)
         for pod in waiting:
             self.update(pod)
@@ -90,93 +97,113 @@ class Topology:
         """Register the pod's current topology rules, replacing those that it had before."""
         self._add_inverse_anti_affinity(pod, {})
         if not (pod.spec.affinity or pod.spec.topology_spread_constraints):
-            self._rules.of_owner.pop(pod.key, None)
+            self._rules.by_owner.pop(pod.key, None)
             return
         key = replica_key(pod)
-        if key not in self._of_replicas:
-            shared = {self._rules.shared(rule, is_counted=False) for rule in self._rules_of(pod)}
-            self._of_replicas[key] = sorted(shared, key=attrgetter("number"))
-        self._rules.of_owner[pod.key] = self._of_replicas[key]
+        if key not in self._rules_by_replica_key:
+            rules = {
+                self._rules.get_or_add(rule, is_counted=False) for rule in self._make_rules(pod)
+            }
+            self._rules_by_replica_key[key] = sorted(rules, key=attrgetter("number"))
+        self._rules.by_owner[pod.key] = self._rules_by_replica_key[key]
 
     def concerns(self, pod: Pod) -> bool:
         """Return whether a topology spread, pod affinity or anti-affinity rule applies to the pod.
 
         If one does, a node that rejects the pod now may accept it after other pods are placed.
         """
-        inverse = self._inverse_anti_affinities.in_namespace[pod.namespace]
-        return bool(self._rules.of_owner.get(pod.key)) or any(r.selects(pod) for r in inverse)
+        inverse_rules = self._inverse_anti_affinities.in_namespace[pod.namespace]
+        has_own_rules = bool(self._rules.by_owner.get(pod.key))
+        return has_own_rules or any(rule.selects(pod) for rule in inverse_rules)
 
     def narrow(
-        self, pod: Pod, taints: Sequence[Taint], of_pod: Requirements, of_node: Requirements
+        self,
+        pod: Pod,
+        taints: Sequence[Taint],
+        pod_requirements: Requirements,
+        node_requirements: Requirements,
     ) -> dict[str, KarpenterRequirement] | NoDomain:
         """Narrow a node's label requirements so that they satisfy the pod's topology rules.
 
-        For example, a spread constraint may leave only one zone. `of_pod` and `of_node` are the
-        label requirements of the pod and of the node. If a rule cannot be satisfied, return the
-        reason.
+        For example, a spread constraint may leave only one zone. `taints` are those of the node. If
+        a rule cannot be satisfied, return the reason.
         """
-        left: list[KarpenterRequirement] = []
-        for rule in self._rules_for(pod, taints, of_node):
-            pod_domains = of_pod.get(rule.label) or anything(rule.label)
-            node_domains = of_node.get(rule.label) or anything(rule.label)
+        allowed_by_rules: list[KarpenterRequirement] = []
+        for rule in self._rules_to_satisfy(pod, taints, node_requirements):
+            pod_domains = pod_requirements.get(rule.label) or anything(rule.label)
+            node_domains = node_requirements.get(rule.label) or anything(rule.label)
             domains = rule.allowed_domains(pod, pod_domains, node_domains)
             if not domains.values:
                 return NoDomain(rule.kind, rule.label, dict(rule.counts), pod_domains, node_domains)
-            left.append(domains)
-        return intersect_requirements(of_node, left)
+            allowed_by_rules.append(domains)
+        return intersect_requirements(node_requirements, allowed_by_rules)
 
     def record(self, pod: Pod, taints: Sequence[Taint], requirements: Requirements) -> None:
-        """Count a newly placed pod in the topology spread and affinity rules that match it."""
+        """Count a newly placed pod in the topology spread and affinity rules that match it.
+
+        `taints` and `requirements` are those of the node on which the pod is placed.
+        """
         for rule in self._rules.in_namespace[pod.namespace]:
             if not rule.counts_on(pod, taints, requirements):
                 continue
             domains = requirements.get(rule.label, anything(rule.label))
-            if rule.kind == ANTI_AFFINITY or (len(domains.values) == 1 and not domains.complement):
+            # A planned node may still end up in several domains. Anti-affinity then blocks them
+            # all, while the other rules count the pod only if its domain is certain.
+            has_one_domain = len(domains.values) == 1 and not domains.complement
+            if rule.kind == ANTI_AFFINITY or has_one_domain:
                 rule.record(domains.values)
-        for rule in self._inverse_anti_affinities.of_owner.get(pod.key, ()):
+        for rule in self._inverse_anti_affinities.by_owner.get(pod.key, ()):
             rule.record(requirements.get(rule.label, anything(rule.label)).values)
 
     def register_hosts(self, hosts: Collection[str]) -> None:
-        for rule in self._rules.with_hosts:
+        """Add these hostnames as domains to the rules that keep track of empty hosts."""
+        for rule in self._rules.tracking_hosts:
             rule.register(hosts)
 
-    def _rules_for(
-        self, pod: Pod, taints: Sequence[Taint], of_node: Requirements
+    def _rules_to_satisfy(
+        self, pod: Pod, taints: Sequence[Taint], node_requirements: Requirements
     ) -> Iterator[TopologyGroup]:
-        for rule in self._rules.of_owner.get(pod.key, ()):
-            if not rule.is_counted:  # most pods that get no node fail before their rules are asked
-                self._count(rule)
+        """Yield the pod's own rules, and then the anti-affinity rules that select the pod."""
+        for rule in self._rules.by_owner.get(pod.key, ()):
+            # Counting is put off until here, as most pods that get no node fail an earlier check.
+            if not rule.is_counted:
+                self._count_existing_pods(rule)
             yield rule
-        inverse = self._inverse_anti_affinities.in_namespace[pod.namespace]
-        yield from (rule for rule in inverse if rule.counts_on(pod, taints, of_node))
+        for rule in self._inverse_anti_affinities.in_namespace[pod.namespace]:
+            if rule.counts_on(pod, taints, node_requirements):
+                yield rule
 
-    def _rules_of(self, pod: Pod) -> Iterator[TopologyGroup]:
+    def _make_rules(self, pod: Pod) -> Iterator[TopologyGroup]:
+        """Yield a new rule for each spread constraint and pod (anti-)affinity term of the pod."""
         for constraint in pod.spec.topology_spread_constraints:
             if self._preferences or constraint.when_unsatisfiable != SCHEDULE_ANYWAY:
-                yield self._spread(pod, constraint)
+                yield self._make_spread_rule(pod, constraint)
         affinity = pod.spec.affinity
         if affinity is None:
             return
-        for kind, side in (
+        for kind, declared in (
             (AFFINITY, affinity.pod_affinity),
             (ANTI_AFFINITY, affinity.pod_anti_affinity),
         ):
-            if side is None:
+            if declared is None:
                 continue
-            terms = side.required
+            terms = declared.required
             if self._preferences:
-                terms += tuple(term.pod_affinity_term for term in side.preferred)
-            yield from (self._affinity(pod, kind, term) for term in terms)
+                terms += tuple(term.pod_affinity_term for term in declared.preferred)
+            yield from (self._make_affinity_rule(pod, kind, term) for term in terms)
 
-    def _spread(self, pod: Pod, constraint: TopologySpreadConstraint) -> TopologyGroup:
+    def _make_spread_rule(self, pod: Pod, constraint: TopologySpreadConstraint) -> TopologyGroup:
         selector = constraint.label_selector
-        same = tuple(
+        # With matchLabelKeys, only pods that have this pod's values for those labels count.
+        same_label_values = tuple(
             LabelSelectorRequirement(key, IN, (pod.labels[key],))
             for key in constraint.match_label_keys
             if key in pod.labels
         )
-        if same and selector is not None:
-            selector = LabelSelector(selector.match_labels, selector.match_expressions + same)
+        if same_label_values and selector is not None:
+            selector = LabelSelector(
+                selector.match_labels, selector.match_expressions + same_label_values
+            )
         return self._domains.register_with(
             pod,
             TopologyGroup(
@@ -190,7 +217,7 @@ class Topology:
             ),
         )
 
-    def _affinity(self, pod: Pod, kind: str, term: PodAffinityTerm) -> TopologyGroup:
+    def _make_affinity_rule(self, pod: Pod, kind: str, term: PodAffinityTerm) -> TopologyGroup:
         return self._domains.register_with(
             pod,
             TopologyGroup(
@@ -199,6 +226,7 @@ class Topology:
         )
 
     def _namespaces_of(self, pod: Pod, term: PodAffinityTerm) -> frozenset[str]:
+        """Return the namespaces in which an affinity term of the pod looks for other pods."""
         if term.namespace_selector is None:
             return frozenset(term.namespaces or (pod.namespace,))
         selector = parse(term.namespace_selector)
@@ -209,17 +237,24 @@ class Topology:
         )
         return frozenset((*term.namespaces, *selected))
 
-    def _add_inverse_anti_affinity(self, pod: Pod, domains: Mapping[str, str]) -> None:
-        for term in _required_anti_affinity(pod):
-            if self._waiting_in.isdisjoint(self._namespaces_of(pod, term)):
-                continue  # it keeps no waiting pod away
-            rule = self._inverse_anti_affinities.shared(self._affinity(pod, ANTI_AFFINITY, term))
-            if rule.label in domains:
-                rule.record((domains[rule.label],))
-            if rule not in (own := self._inverse_anti_affinities.of_owner.setdefault(pod.key, [])):
-                own.append(rule)
+    def _add_inverse_anti_affinity(self, pod: Pod, node_labels: Mapping[str, str]) -> None:
+        """Register the pod's required anti-affinity, which keeps other pods away from it.
 
-    def _count(self, rule: TopologyGroup) -> None:
+        `node_labels` are those of the pod's node; empty if the pod has yet to be placed.
+        """
+        for term in _required_anti_affinity(pod):
+            if self._waiting_namespaces.isdisjoint(self._namespaces_of(pod, term)):
+                continue  # the term keeps no waiting pod away
+            rule = self._inverse_anti_affinities.get_or_add(
+                self._make_affinity_rule(pod, ANTI_AFFINITY, term)
+            )
+            if rule.label in node_labels:
+                rule.record((node_labels[rule.label],))
+            rules_of_pod = self._inverse_anti_affinities.by_owner.setdefault(pod.key, [])
+            if rule not in rules_of_pod:
+                rules_of_pod.append(rule)
+
+    def _count_existing_pods(self, rule: TopologyGroup) -> None:
         """Initialize a new spread or affinity rule from the existing cluster.
 
         The rule learns the topology domains of all nodes, and how many matching pods run in each.
@@ -227,44 +262,57 @@ class Topology:
         rule.is_counted = True
         if rule.lists_empty_domains:
             rule.register(self._censuses.domains(rule, self._nodes))
-        for domain, keys in self._censuses.pods(rule, self._nodes):
-            rule.record(domain for key in keys if key not in self._moving)
+        for domain, pod_keys in self._censuses.pods(rule, self._nodes):
+            # Count the domain once for each pod, except for pods that are leaving their node.
+            rule.record(domain for key in pod_keys if key not in self._waiting_keys)
 
 
 class _Rules:
-    """The rules of one pass, with indexes. Each list is in the order in which they were added."""
+    """A set of rules with indexes. Each list is in the order in which the rules were added."""
 
     def __init__(self) -> None:
         self._by_identity: dict[Hashable, TopologyGroup] = {}
-        self.of_owner: dict[str, list[TopologyGroup]] = {}
-        self.with_hosts: list[TopologyGroup] = []
+        self.by_owner: dict[str, list[TopologyGroup]] = {}
+        """The rules that each pod declares, by the pod's key. `Topology` fills this in."""
+        self.tracking_hosts: list[TopologyGroup] = []
+        """The rules whose domains are hosts, and that must know the empty ones too."""
         self.in_namespace = defaultdict[str, list[TopologyGroup]](list)
+        """The rules that select pods in each namespace."""
 
-    def shared(self, rule: TopologyGroup, *, is_counted: bool = True) -> TopologyGroup:
-        """Return the rule with the same identity. If there is none, add this one."""
-        known = self._by_identity.setdefault(rule.identity(), rule)
-        if known is rule:
-            rule.is_counted, rule.number = is_counted, len(self._by_identity)
+    def get_or_add(self, rule: TopologyGroup, *, is_counted: bool = True) -> TopologyGroup:
+        """Return the stored rule with the same identity. If there is none, store `rule`.
+
+        Pass `is_counted=False` if the existing pods still have to be counted for a new rule.
+        """
+        stored = self._by_identity.setdefault(rule.identity(), rule)
+        if stored is rule:
+            rule.is_counted = is_counted
+            rule.number = len(self._by_identity)
             if rule.label == HOSTNAME and rule.lists_empty_domains:
-                self.with_hosts.append(rule)
+                self.tracking_hosts.append(rule)
             for namespace in rule.namespaces:
                 self.in_namespace[namespace].append(rule)
-        return known
+        return stored
 
 
 def _required_anti_affinity(pod: Pod) -> Sequence[PodAffinityTerm]:
-    side = pod.spec.affinity and pod.spec.affinity.pod_anti_affinity
-    return side.required if side else ()
+    anti_affinity = pod.spec.affinity and pod.spec.affinity.pod_anti_affinity
+    return anti_affinity.required if anti_affinity else ()
 
 
 def _repelled_namespaces(node: StateNode) -> set[str | None]:
-    """Return the namespaces whose pods those of a node may keep away. None stands for any."""
-    found: set[str | None] = set()
+    """Return the namespaces that the required anti-affinity of the node's pods applies to.
+
+    None stands for any namespace, and is included if a term has a namespace selector.
+    """
+    namespaces: set[str | None] = set()
     for pod in node.pods:
         for term in _required_anti_affinity(pod):
-            is_named = term.namespace_selector is None
-            found.update((term.namespaces or (pod.namespace,)) if is_named else (None,))
-    return found
+            if term.namespace_selector is None:
+                namespaces.update(term.namespaces or (pod.namespace,))
+            else:
+                namespaces.add(None)
+    return namespaces
 
 
 class Domains:
@@ -274,9 +322,13 @@ class Domains:
     """
 
     def __init__(
-        self, node_pools: Sequence[NodePool], sold: Mapping[str, Sequence[ParsedInstanceType]]
+        self,
+        node_pools: Sequence[NodePool],
+        types_by_pool: Mapping[str, Sequence[ParsedInstanceType]],
     ) -> None:
-        self._pools_with_types = [(pool, sold[pool.name]) for pool in node_pools if sold[pool.name]]
+        self._pools_with_types = [
+            (pool, types_by_pool[pool.name]) for pool in node_pools if types_by_pool[pool.name]
+        ]
         self._taints: dict[str, dict[str, list[tuple[Taint, ...]]]] = {}
         """A cache of the taints of the NodePools that can create nodes in each topology domain.
 
@@ -284,26 +336,13 @@ class Domains:
         """
 
     def _taints_by_domain(self, label: str) -> dict[str, list[tuple[Taint, ...]]]:
+        """Return the domains of a topology key, each with the taints of the NodePools there."""
         if label in self._taints:
             return self._taints[label]
         taints_by_domain = self._taints[label] = {}
         for node_pool, machines in self._pools_with_types:
-            template = node_pool.spec.template
-            pool_requirements = intersect_requirements(
-                requirements_from_selector(template.spec.requirements),
-                requirements_from_labels(template.metadata.labels).values(),
-            )
-            base = {label: pool_requirements[label]} if label in pool_requirements else {}
-            offered = {machine.requirements.get(label) for machine in machines}
-            requirements = [
-                intersect_requirements(base, (each,))[label] for each in offered if each is not None
-            ]
-            if label in pool_requirements and (
-                pool_requirements[label].operator == IN or None in offered
-            ):
-                requirements.append(pool_requirements[label])
-            for domain in {value for each in requirements for value in each.values}:
-                _insert(taints_by_domain, domain, template.spec.taints)
+            for domain in _domains_of_pool(label, node_pool, machines):
+                _add_pool_taints(taints_by_domain, domain, node_pool.spec.template.spec.taints)
         return taints_by_domain
 
     def register_with(self, pod: Pod, rule: TopologyGroup) -> TopologyGroup:
@@ -312,18 +351,46 @@ class Domains:
         If the rule has `nodeTaintsPolicy: Honor`, a domain is added only if the pod tolerates the
         taints of at least one NodePool there.
         """
-        for domain, groups in self._taints_by_domain(rule.label).items():
+        for domain, taints_of_pools in self._taints_by_domain(rule.label).items():
             if rule.filter.taints != HONOR or any(
-                not untolerated_taints(taints, pod.spec.tolerations) for taints in groups
+                not untolerated_taints(taints, pod.spec.tolerations) for taints in taints_of_pools
             ):
                 rule.register((domain,))
         return rule
 
 
-def _insert(
+def _domains_of_pool(
+    label: str, node_pool: NodePool, machines: Sequence[ParsedInstanceType]
+) -> set[str]:
+    """Return the values of `label` that the NodePool and its instance types name."""
+    template = node_pool.spec.template
+    pool_requirements = intersect_requirements(
+        requirements_from_selector(template.spec.requirements),
+        requirements_from_labels(template.metadata.labels).values(),
+    )
+    pool_requirement = pool_requirements.get(label)
+    restriction: Requirements = {} if pool_requirement is None else {label: pool_requirement}
+    # None stands for instance types that say nothing about the label.
+    type_requirements = {machine.requirements.get(label) for machine in machines}
+    requirements = [
+        intersect_requirements(restriction, (type_requirement,))[label]
+        for type_requirement in type_requirements
+        if type_requirement is not None
+    ]
+    # The values that the NodePool lists count even if no instance type offers them.
+    if pool_requirement is not None and (
+        pool_requirement.operator == IN or None in type_requirements
+    ):
+        requirements.append(pool_requirement)
+    return {value for requirement in requirements for value in requirement.values}
+
+
+def _add_pool_taints(
     taints_by_domain: dict[str, list[tuple[Taint, ...]]], domain: str, taints: tuple[Taint, ...]
 ) -> None:
+    """Record that a NodePool with these taints can create nodes in the domain."""
+    # A NodePool without taints opens the domain to every pod, so the others no longer matter.
     if not taints or domain not in taints_by_domain:
         taints_by_domain[domain] = [taints]
-    elif taints_by_domain[domain][0]:
+    elif () not in taints_by_domain[domain]:
         taints_by_domain[domain].append(taints)

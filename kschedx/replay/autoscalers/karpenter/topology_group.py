@@ -1,5 +1,10 @@
 """One spread or affinity rule of Karpenter, with its count of pods in each domain.
 
+A *rule* is a topology spread constraint, or a term of a pod affinity or anti-affinity. Its
+*domains* are the values of its topology key, such as the zones. `TopologyGroup.allowed_domains`
+says where the next pod may go, and so where a new node for it must be launched. For example, a
+spread with the counts a=2, b=2 and c=1 allows zone c.
+
 Upstream: sigs.k8s.io/karpenter pkg/controllers/provisioning/scheduling/{topologygroup,
 topologynodefilter}.go (v1.15.0).
 Differences: if several domains are equally good, kschedx takes the first by name. Upstream takes
@@ -9,7 +14,7 @@ any of them.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Hashable, Iterable, Iterator, Sequence
+from collections.abc import Hashable, Iterable, Sequence
 from dataclasses import dataclass, field
 from typing import Final
 
@@ -47,22 +52,24 @@ class TopologyNodeFilter(Record):
     """Decides which nodes count for a topology spread constraint."""
 
     terms: tuple[Requirements, ...] = ()
+    """The pod's node affinity terms, each with its nodeSelector. A node must meet one of them."""
     tolerations: tuple[Toleration, ...] = ()
     taints: str = IGNORE
+    """The constraint's nodeTaintsPolicy: Honor or Ignore."""
     affinity: str = IGNORE
+    """The constraint's nodeAffinityPolicy: Honor or Ignore."""
 
     def counts(self, taints: Sequence[Taint], requirements: Requirements) -> bool:
+        """Return whether a node with these taints and label requirements counts."""
         if self.taints == HONOR and untolerated_taints(taints, self.tolerations):
             return False
-        return (
-            self.affinity == IGNORE
-            or not self.terms
-            or any(is_met(requirements, t) for t in self.terms)
-        )
+        if self.affinity == IGNORE or not self.terms:
+            return True
+        return any(is_met(requirements, term) for term in self.terms)
 
     @property
     def key(self) -> Hashable:
-        """A key that is equal for filters that really count the same nodes."""
+        """An exact key: unlike with `identity`, filters with equal keys count the same nodes."""
         terms = tuple(frozenset(term.values()) for term in self.terms)
         return terms, self.tolerations, self.taints, self.affinity
 
@@ -81,6 +88,7 @@ class TopologyNodeFilter(Record):
 
 
 def _with_odd_count(items: Iterable[Hashable]) -> frozenset[Hashable]:
+    """Return the items that occur an odd number of times, so that pairs cancel each other out."""
     return frozenset(item for item, count in Counter(items).items() if count % 2)
 
 
@@ -114,7 +122,9 @@ class TopologyGroup:
     """
 
     kind: str
+    """SPREAD, AFFINITY or ANTI_AFFINITY."""
     label: str
+    """The topology key, such as "topology.kubernetes.io/zone"."""
     namespaces: frozenset[str]
     raw_selector: LabelSelector | None
     filter: TopologyNodeFilter = TopologyNodeFilter()  # noqa: RUF009 - immutable
@@ -123,11 +133,13 @@ class TopologyGroup:
     counts: dict[str, int] = field(default_factory=dict)
     """The number of matching pods in each topology domain."""
     empty: set[str] = field(default_factory=set)
+    """The known domains that have no matching pod."""
     is_counted: bool = True
-    """False while the pods that are on nodes already have not been counted."""
+    """Whether the pods on existing nodes have been counted. That is put off until needed."""
     number: int = 0
-    """Its place among the rules of a pass, which are tested in that order."""
+    """The rule's position in the order of creation. A pod's rules are checked in that order."""
     selector: Selector = NOTHING
+    """`raw_selector` in parsed form. It matches no pod if that is invalid."""
 
     def __post_init__(self) -> None:
         try:
@@ -161,92 +173,118 @@ class TopologyGroup:
         return pod.namespace in self.namespaces and self.selector.matches(pod.labels)
 
     def counts_on(self, pod: Pod, taints: Sequence[Taint], requirements: Requirements) -> bool:
-        """Return whether the pod would be included in this rule's count of matching pods."""
+        """Return whether the rule counts the pod on a node with these taints and requirements."""
         return self.selects(pod) and self.filter.counts(taints, requirements)
 
     @property
     def lists_empty_domains(self) -> bool:
-        """Empty hosts matter only to the message of a rule that can reject a new node."""
+        """Whether `counts` also lists the domains without a matching pod.
+
+        Hosts are many, and an unlisted host counts as empty anyway. They are listed only for pod
+        affinity, which can reject a new host, and whose error message then shows the counts.
+        """
         return self.label != HOSTNAME or self.kind == AFFINITY
 
     def register(self, domains: Iterable[str]) -> None:
+        """Make these domains known to the rule. New ones start without pods."""
         new = set(domains).difference(self.counts) if self.lists_empty_domains else set()
         self.counts.update(dict.fromkeys(new, 0))
         self.empty |= new
 
     def record(self, domains: Iterable[str]) -> None:
+        """Count one more matching pod in each of these domains."""
         for domain in domains:
             self.counts[domain] = self.counts.get(domain, 0) + 1
             self.empty.discard(domain)
 
     def allowed_domains(
-        self, pod: Pod, of_pod: KarpenterRequirement, of_node: KarpenterRequirement
+        self, pod: Pod, pod_domains: KarpenterRequirement, node_domains: KarpenterRequirement
     ) -> KarpenterRequirement:
         """Return the domains, such as zones, in which the rule allows the pod; possibly none.
 
-        `of_pod` and `of_node` are the domains that the pod and the node allow.
+        `pod_domains` and `node_domains` are what the label requirements of the pod and of the node
+        allow.
         """
-        if self.label == HOSTNAME and len(of_node.values) == 1:
-            (host,) = of_node.values
-            return exact_requirement(
-                self.label, *((host,) if self._allows_host(pod, of_pod, host) else ())
-            )
-        if self.kind == SPREAD:
-            return exact_requirement(self.label, *self._emptiest(pod, of_pod, of_node))
-        if self.kind == ANTI_AFFINITY:
-            return exact_requirement(
-                self.label, *(d for d in self.empty if of_node.allows(d) and of_pod.allows(d))
-            )
-        taken = [d for d, n in self.counts.items() if n and of_pod.allows(d) and of_node.allows(d)]
-        if not taken and self._may_be_first(pod, of_pod):
-            taken = self._first(of_pod, of_node)
-        return exact_requirement(self.label, *taken)
+        if self.label == HOSTNAME and len(node_domains.values) == 1:
+            (host,) = node_domains.values
+            allowed = [host] if self._allows_host(pod, pod_domains, host) else []
+        elif self.kind == SPREAD:
+            allowed = self._emptiest_domain(pod, pod_domains, node_domains)
+        elif self.kind == ANTI_AFFINITY:
+            allowed = [
+                domain
+                for domain in self.empty
+                if node_domains.allows(domain) and pod_domains.allows(domain)
+            ]
+        else:  # pod affinity: the domains that have a matching pod
+            allowed = [
+                domain
+                for domain, count in self.counts.items()
+                if count and pod_domains.allows(domain) and node_domains.allows(domain)
+            ]
+            if not allowed and self._may_be_first(pod, pod_domains):
+                allowed = self._domain_for_first_pod(pod_domains, node_domains)
+        return exact_requirement(self.label, *allowed)
 
-    def _allows_host(self, pod: Pod, of_pod: KarpenterRequirement, host: str) -> bool:
+    def _allows_host(self, pod: Pod, pod_domains: KarpenterRequirement, host: str) -> bool:
         """Return whether the rule allows the pod on this host; a new host counts as empty."""
         count = self.counts.get(host, 0)
         if self.kind == SPREAD:
-            return count + self.selects(pod) <= self.max_skew
+            count_with_pod = count + 1 if self.selects(pod) else count
+            return count_with_pod <= self.max_skew  # the minimum is 0: see `_min_count`
         if self.kind == ANTI_AFFINITY:
             return count == 0
-        return of_pod.allows(host) and (count > 0 or self._may_be_first(pod, of_pod))
+        return pod_domains.allows(host) and (count > 0 or self._may_be_first(pod, pod_domains))
 
-    def _emptiest(
-        self, pod: Pod, of_pod: KarpenterRequirement, of_node: KarpenterRequirement
-    ) -> Iterator[str]:
-        least = self._min_count(of_pod)
-        self_match = int(self.selects(pod))
-        open_to = [
+    def _emptiest_domain(
+        self, pod: Pod, pod_domains: KarpenterRequirement, node_domains: KarpenterRequirement
+    ) -> list[str]:
+        """Return a list with the emptiest domain open to the node; [] if maxSkew forbids all."""
+        min_count = self._min_count(pod_domains)
+        self_match = int(self.selects(pod))  # the pod counts only if it matches its own selector
+        within_skew = [
             (count, domain)
             for domain, count in self.counts.items()
-            if of_node.allows(domain) and count + self_match - least <= self.max_skew
+            if node_domains.allows(domain) and count + self_match - min_count <= self.max_skew
         ]
-        if open_to:
-            yield min(open_to)[1]
+        if not within_skew:
+            return []
+        _, emptiest = min(within_skew)
+        return [emptiest]
 
-    def _min_count(self, of_pod: KarpenterRequirement) -> int:
-        if self.label == HOSTNAME:
+    def _min_count(self, pod_domains: KarpenterRequirement) -> int:
+        """Return the global minimum: the pod count against which the skew is measured."""
+        if self.label == HOSTNAME:  # Karpenter can always create a new, empty host
             return 0
-        counts = [count for domain, count in self.counts.items() if of_pod.allows(domain)]
+        counts = [count for domain, count in self.counts.items() if pod_domains.allows(domain)]
         if self.min_domains is not None and len(counts) < self.min_domains:
             return 0
-        return min(counts, default=2**31 - 1)
+        return min(counts, default=2**31 - 1)  # upstream starts from math.MaxInt32
 
-    def _may_be_first(self, pod: Pod, of_pod: KarpenterRequirement) -> bool:
+    def _may_be_first(self, pod: Pod, pod_domains: KarpenterRequirement) -> bool:
         """Return whether the pod may ignore this affinity rule because it is the first of its kind.
 
         This lets pods with affinity to each other get started. The pod must match its own affinity
-        term. Also, no matching pod may be running in the domains, such as zones, that `of_pod`
-        allows.
+        term. Also, no matching pod may be running in the domains that `pod_domains` allows.
         """
-        return self.selects(pod) and (
-            len(self.counts) == len(self.empty)
-            or not any(count and of_pod.allows(domain) for domain, count in self.counts.items())
+        if not self.selects(pod):
+            return False
+        if len(self.counts) == len(self.empty):  # no domain has a matching pod
+            return True
+        return not any(
+            count and pod_domains.allows(domain) for domain, count in self.counts.items()
         )
 
-    def _first(self, of_pod: KarpenterRequirement, of_node: KarpenterRequirement) -> list[str]:
-        both = of_pod.intersect(of_node)
+    def _domain_for_first_pod(
+        self, pod_domains: KarpenterRequirement, node_domains: KarpenterRequirement
+    ) -> list[str]:
+        """Return a list with one domain that the pod allows; [] if there is none.
+
+        A domain that the node allows too is preferred.
+        """
+        common = pod_domains.intersect(node_domains)
         domains = sorted(self.counts)
-        here = next((domain for domain in domains if both.allows(domain)), None)
-        anywhere = next((domain for domain in domains if of_pod.allows(domain)), None)
-        return [domain for domain in (here or anywhere,) if domain is not None]
+        allowed_by_both = next((domain for domain in domains if common.allows(domain)), None)
+        allowed_by_pod = next((domain for domain in domains if pod_domains.allows(domain)), None)
+        chosen = allowed_by_both or allowed_by_pod
+        return [] if chosen is None else [chosen]

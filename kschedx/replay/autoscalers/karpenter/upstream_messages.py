@@ -1,7 +1,9 @@
 """Karpenter's own messages, word for word, and the checks whose only result is such a message.
 
-The judge compares them with those of the real program, and answers may quote them. The words of
-kschedx are in `kschedx.diagnosis.explain.autoscaling`.
+For example, Karpenter ignores a pod whose PersistentVolumeClaim does not exist, and `rejection`
+returns its message about that. Answers may quote these texts. Do not reword them: the tests in
+`tests/judges/karpenter` compare them with those of the real program. kschedx's own wording is in
+`kschedx.diagnosis.explain.autoscaling`.
 
 Upstream: sigs.k8s.io/karpenter pkg/controllers/provisioning/provisioner.go Validate,
 pkg/controllers/provisioning/scheduling/{nodeclaim,scheduler,topologygroup,volumetopology}.go,
@@ -42,7 +44,7 @@ from kschedx.replay.autoscalers.karpenter.refusals import (
 from kschedx.replay.autoscalers.karpenter.requirements import KarpenterRequirement, of_pod
 from kschedx.replay.autoscalers.karpenter.volumes import claim_names
 
-# Why a NodePool is skipped. The first three are the judge's names for that.
+# Why a NodePool is skipped. The first three texts come from those tests, not from Karpenter.
 STATIC: Final = "static nodepool"
 BEING_DELETED: Final = "nodepool is being deleted"
 OTHER_PROVIDER: Final = "nodepool of another provider"
@@ -55,7 +57,7 @@ SPREAD: Final = "topology spread"
 AFFINITY: Final = "pod affinity"
 ANTI_AFFINITY: Final = "pod anti-affinity"
 
-# Why a pod is deferred
+# Why a pod is postponed until reserved capacity is free
 RESERVED_BY_ANOTHER: Final = (
     "one or more instance types with compatible reserved offerings are available, "
     "but could not be reserved"
@@ -79,7 +81,7 @@ AVOIDS_KARPENTER: Final = (
     f"configured to not run on a Karpenter provisioned node (requirement={NODE_POOL} DoesNotExist)"
 )
 
-_BOUND: Final = "pv.kubernetes.io/bind-completed"
+_BIND_COMPLETED: Final = "pv.kubernetes.io/bind-completed"
 _MAX_VALUES_SHOWN: Final = 5
 _LABEL_HELP: Final = (
     " as it might interfere with the internal provisioning logic; specify a well known label: "
@@ -95,7 +97,7 @@ def requirement_text(requirement: KarpenterRequirement) -> str:
 
 
 def condition_text(requirement: KarpenterRequirement) -> str:
-    """Format the operator, the values and the bounds."""
+    """Format a requirement without its label key, such as "In [amd64 arm64]"."""
     return f"{requirement.operator}{operands_text(requirement)}"
 
 
@@ -116,12 +118,12 @@ def operands_text(requirement: KarpenterRequirement) -> str:
 def values_text(requirement: KarpenterRequirement, separator: str) -> str:
     """Join the sorted values. A long list is cut off and ends with "and N others"."""
     text = separator.join(sorted(requirement.values)[:_MAX_VALUES_SHOWN])
-    rest = len(requirement.values) - _MAX_VALUES_SHOWN
-    return f"{text} and {rest} others" if rest > 0 else text
+    omitted = len(requirement.values) - _MAX_VALUES_SHOWN
+    return f"{text} and {omitted} others" if omitted > 0 else text
 
 
 def refusal_text(refusal: NodePoolRefusal) -> str:
-    """Return the message of a refusal that has no `Why` of its own."""
+    """Return Karpenter's message for a refusal for which kschedx has no wording of its own."""
     if isinstance(refusal, UnknownLabel):
         hint = f' (typo of "{refusal.resembles}"?)' if refusal.resembles else ""
         return f'label "{refusal.label}" does not have known values{hint}'
@@ -137,7 +139,10 @@ def refusal_text(refusal: NodePoolRefusal) -> str:
 
 
 def rejection(pod: Pod, snapshot: Snapshot, label_help: str = _LABEL_HELP) -> str:
-    """Return Karpenter's reason for ignoring a pending pod; empty if it considers the pod."""
+    """Return Karpenter's reason for ignoring a pending pod; empty if it considers the pod.
+
+    `label_help` is appended to an error about a restricted label. Pass "" for a shorter message.
+    """
     reasons = []
     pool_requirement = of_pod(pod, preferences=True).get(NODE_POOL)
     if pool_requirement is not None and pool_requirement.operator == DOES_NOT_EXIST:
@@ -156,12 +161,14 @@ def rejection(pod: Pod, snapshot: Snapshot, label_help: str = _LABEL_HELP) -> st
 
 
 def _validation_errors(requirement: NodeSelectorRequirement, label_help: str) -> Iterator[str]:
+    """Yield Karpenter's errors about one node selector requirement of a pod."""
     key = ALIASES.get(requirement.key, requirement.key)
     values = requirement.values
     operator = requirement.operator
     if restricted(key):
         yield f"using label {key} is not allowed{label_help}"
     if key == CAPACITY_TYPE and operator == IN and not set(values) & set(CAPACITY_TYPES):
+        # This is how Go prints a set: "map[on-demand:{} reserved:{} spot:{}]".
         known = " ".join(f"{capacity_type}:{{}}" for capacity_type in sorted(CAPACITY_TYPES))
         shown = " ".join(values)
         yield (
@@ -182,7 +189,7 @@ def _validation_errors(requirement: NodeSelectorRequirement, label_help: str) ->
 
 
 def _claim_error(pod: Pod, snapshot: Snapshot) -> str:
-    """Return Karpenter's message if a PersistentVolumeClaim makes it ignore the pod."""
+    """Return Karpenter's message if a claim makes it ignore the pod; empty if none does."""
     for name in claim_names(pod):
         claim = snapshot.get(PersistentVolumeClaim, f"{pod.namespace}/{name}")
         if claim is None:
@@ -197,40 +204,43 @@ def _claim_error(pod: Pod, snapshot: Snapshot) -> str:
 
 
 def _validate_claim(claim: PersistentVolumeClaim, snapshot: Snapshot) -> str:
-    key = f"PersistentVolumeClaim={claim.namespace}/{claim.name}"
+    """Return Karpenter's message if no new node could use the claim; empty if the claim is fine."""
+    claim_field = f"PersistentVolumeClaim={claim.namespace}/{claim.name}"
     volume_name = claim.spec.volume_name
     class_name = claim.spec.storage_class_name or ""
-    invalid = "failed to validate pvc, "
     if claim.metadata.deletion_timestamp is not None:
-        return f"persistentvolumeclaim is being deleted ({key})"
+        return f"persistentvolumeclaim is being deleted ({claim_field})"
     if claim.status.phase == "Lost":
         return (
             "persistentvolumeclaim bound to non-existent persistentvolume "
-            f"(PersistentVolume={volume_name}, {key})"
+            f"(PersistentVolume={volume_name}, {claim_field})"
         )
     if volume_name:
         volume = snapshot.get(PersistentVolume, volume_name)
-        where = f"(PersistentVolume={volume_name}, {key}, StorageClass={class_name})"
+        context = f"(PersistentVolume={volume_name}, {claim_field}, StorageClass={class_name})"
         if volume is None:
-            return f'{invalid}PersistentVolume "{volume_name}" not found {where}'
+            return f'failed to validate pvc, PersistentVolume "{volume_name}" not found {context}'
         if volume.metadata.deletion_timestamp is not None:
-            return f"{invalid}persistentvolume is being deleted {where}"
-        if _BOUND not in claim.metadata.annotations:
+            return f"failed to validate pvc, persistentvolume is being deleted {context}"
+        if _BIND_COMPLETED not in claim.metadata.annotations:
             return (
                 "pvc is considered unbound because it does not contain annotation "
                 f"(PersistentVolume={volume_name}, PersistentVolumeClaim={claim.name}, "
-                f"annotation={_BOUND})"
+                f"annotation={_BIND_COMPLETED})"
             )
         return ""
-    where = f"({key}, StorageClass={class_name})"
+    context = f"({claim_field}, StorageClass={class_name})"
     if not class_name:
-        return f"unbound pvc must define a storage class {where}"
+        return f"unbound pvc must define a storage class {context}"
     storage_class = snapshot.get(StorageClass, class_name)
     if storage_class is None:
         return (
-            f"{invalid}failed to get storage class, "
-            f'StorageClass.storage.k8s.io "{class_name}" not found {where}'
+            "failed to validate pvc, failed to get storage class, "
+            f'StorageClass.storage.k8s.io "{class_name}" not found {context}'
         )
     if storage_class.volume_binding_mode == "Immediate":
-        return f"{invalid}pvc with immediate volume binding mode must be bound {where}"
+        return (
+            "failed to validate pvc, "
+            f"pvc with immediate volume binding mode must be bound {context}"
+        )
     return ""

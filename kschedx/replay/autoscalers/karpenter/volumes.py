@@ -1,4 +1,8 @@
-"""The constraints that a pod's volumes put on its node: topology and attachment limits.
+"""The constraints that a pod's volumes put on a node of Karpenter: topology and attachment limits.
+
+A pod whose volume is in zone a needs a node in zone a, and a node can attach only so many volumes
+of each CSI driver. Karpenter works out both from the pod's PersistentVolumeClaims before it chooses
+a node. Topology is given as `Requirements`: the values that each node label may have.
 
 Upstream: sigs.k8s.io/karpenter pkg/scheduling/volumeusage.go,
 pkg/controllers/provisioning/scheduling/volumetopology.go (v1.15.0).
@@ -47,7 +51,7 @@ def claim_names(pod: Pod) -> Iterator[str]:
 
 
 def unread_kind(pod: Pod, snapshot: Snapshot) -> str:
-    """Return an object kind that the snapshot lacks for checking the pod's volumes.
+    """Return a kind of object that is needed to check the pod's volumes, but was not read.
 
     An example is "StorageClass". The result is empty if nothing is missing.
     """
@@ -57,12 +61,12 @@ def unread_kind(pod: Pod, snapshot: Snapshot) -> str:
             if not snapshot.read(PersistentVolumeClaim, pod.namespace):
                 return PersistentVolumeClaim.__name__
             continue
-        volume = claim.spec.volume_name
-        class_ = claim.spec.storage_class_name or ""
-        if volume and snapshot.get(PersistentVolume, volume) is None:
+        volume_name = claim.spec.volume_name
+        class_name = claim.spec.storage_class_name or ""
+        if volume_name and snapshot.get(PersistentVolume, volume_name) is None:
             if not snapshot.read(PersistentVolume):
                 return PersistentVolume.__name__
-        elif class_ and not volume and not snapshot.read(StorageClass):
+        elif class_name and not volume_name and not snapshot.read(StorageClass):
             return StorageClass.__name__
     return ""
 
@@ -76,13 +80,14 @@ def claims_by_driver(pod: Pod, snapshot: Snapshot) -> dict[str, frozenset[str]]:
     for name in claim_names(pod):
         key = f"{pod.namespace}/{name}"
         claim = snapshot.get(PersistentVolumeClaim, key)
-        driver = _driver(claim, snapshot) if claim is not None else ""
+        driver = _csi_driver_of(claim, snapshot) if claim is not None else ""
         if driver:
             by_driver.setdefault(driver, set()).add(key)
     return {driver: frozenset(keys) for driver, keys in by_driver.items()}
 
 
-def _driver(claim: PersistentVolumeClaim, snapshot: Snapshot) -> str:
+def _csi_driver_of(claim: PersistentVolumeClaim, snapshot: Snapshot) -> str:
+    """Return the CSI driver of the claim's volume, or else of its StorageClass; "" if unknown."""
     if claim.spec.volume_name:
         volume = snapshot.get(PersistentVolume, claim.spec.volume_name)
         if volume is None:
@@ -95,11 +100,11 @@ def _driver(claim: PersistentVolumeClaim, snapshot: Snapshot) -> str:
     return _CSI_DRIVERS.get(provisioner, provisioner)
 
 
-def merge_claims(one: ClaimsByDriver, other: ClaimsByDriver) -> dict[str, frozenset[str]]:
+def merge_claims(first: ClaimsByDriver, second: ClaimsByDriver) -> dict[str, frozenset[str]]:
     """Merge two maps from CSI driver to the PersistentVolumeClaims that use it."""
     return {
-        driver: one.get(driver, frozenset()) | other.get(driver, frozenset())
-        for driver in (*one, *other)
+        driver: first.get(driver, frozenset()) | second.get(driver, frozenset())
+        for driver in (*first, *second)
     }
 
 
@@ -119,44 +124,59 @@ def topology_alternatives(pod: Pod, snapshot: Snapshot) -> tuple[Requirements, .
     Each option is a set of label requirements, such as one zone. A node can use all the volumes if
     it meets at least one option. The result is empty if any node will do.
     """
-    found: list[Requirements] = []
+    options: list[Requirements] = []
     for name in claim_names(pod):
         claim = snapshot.get(PersistentVolumeClaim, f"{pod.namespace}/{name}")
-        places = list(_claim_topologies(claim, snapshot)) if claim is not None else []
-        if places:
-            found = _intersect_alternatives(found, places) if found else places
-    return tuple(found)
+        claim_options = list(_claim_topologies(claim, snapshot)) if claim is not None else []
+        if claim_options:
+            options = _intersect_alternatives(options, claim_options) if options else claim_options
+    return tuple(options)
 
 
 def _intersect_alternatives(
-    found: Sequence[Requirements], places: Sequence[Requirements]
+    options: Sequence[Requirements], other_options: Sequence[Requirements]
 ) -> list[Requirements]:
     """Combine the node requirements of two sets of volumes, such as their allowed zones.
 
     Each argument lists alternatives, and a node must meet one from each list. For example, "zone a
     or b" and "zone b or c" give "zone b". Contradictory pairs are dropped, unless all pairs are
-    contradictory.
+    contradictory: an empty result would mean that any node will do.
     """
-    pairs = [(one, other) for one in found for other in places]
-    possible = [(one, other) for one, other in pairs if are_compatible(one, other)]
-    return [intersect_requirements(one, other.values()) for one, other in possible or pairs]
+    pairs = [(first, second) for first in options for second in other_options]
+    possible = [(first, second) for first, second in pairs if are_compatible(first, second)]
+    return [intersect_requirements(first, second.values()) for first, second in possible or pairs]
 
 
 def _claim_topologies(claim: PersistentVolumeClaim, snapshot: Snapshot) -> Iterator[Requirements]:
-    if not claim.spec.volume_name:
-        storage_class = snapshot.get(StorageClass, claim.spec.storage_class_name or "")
-        for term in storage_class.allowed_topologies if storage_class is not None else ():
-            if term.match_label_expressions:
-                yield intersect_requirements(
-                    {}, (exact_requirement(e.key, *e.values) for e in term.match_label_expressions)
-                )
+    """Yield the alternative sets of node labels with which a node can use the claim."""
+    if claim.spec.volume_name:
+        volume = snapshot.get(PersistentVolume, claim.spec.volume_name)
+        if volume is not None:
+            yield from _volume_topologies(volume)
         return
-    volume = snapshot.get(PersistentVolume, claim.spec.volume_name)
-    affinity = volume.spec.node_affinity if volume is not None else None
-    if volume is None or affinity is None or affinity.required is None:
+    # The volume does not exist yet, and can be created wherever its StorageClass allows.
+    storage_class = snapshot.get(StorageClass, claim.spec.storage_class_name or "")
+    if storage_class is None:
         return
-    of_node = volume.spec.local is not None or volume.spec.host_path is not None
-    for required in affinity.required.node_selector_terms:
-        kept = [e for e in required.match_expressions if not (of_node and e.key == HOSTNAME)]
-        if kept or (of_node and required.match_expressions):
-            yield requirements_from_selector(kept)
+    for term in storage_class.allowed_topologies:
+        if term.match_label_expressions:
+            yield intersect_requirements(
+                {}, (exact_requirement(e.key, *e.values) for e in term.match_label_expressions)
+            )
+
+
+def _volume_topologies(volume: PersistentVolume) -> Iterator[Requirements]:
+    """Yield the terms of the volume's required node affinity, as Karpenter reads them."""
+    affinity = volume.spec.node_affinity
+    if affinity is None or affinity.required is None:
+        return
+    is_on_one_node = volume.spec.local is not None or volume.spec.host_path is not None
+    for term in affinity.required.node_selector_terms:
+        if not term.match_expressions:
+            continue
+        # Karpenter ignores the hostname of a local or hostPath volume, which no new node can have.
+        yield requirements_from_selector(
+            expression
+            for expression in term.match_expressions
+            if not (is_on_one_node and expression.key == HOSTNAME)
+        )
