@@ -1,4 +1,9 @@
-"""What the programs of a cluster do: API server, controllers, autoscalers, schedulers and Kueue.
+"""Models of the programs in a cluster: API server, controllers, autoscalers, schedulers and Kueue.
 
-Code belongs here if a real program is its judge. It gives no advice.
+To "replay" is to compute what the real program would decide. Code belongs here if its results can
+be compared with those of a real program. It gives no advice.
+
+`apiserver` accepts or refuses writes. `schedulers` has the model of each scheduler, and `engine`
+has the interface that they implement. `autoscalers` adds nodes, and `kueue` admits jobs. `simulate`
+runs controllers, scheduler and kubelets over time.
 """

@@ -94,7 +94,7 @@ class Method(Record, kw_only=True):
     forces_conflicts: bool = False
     """Whether a server-side apply overwrites the fields of other managers, instead of failing."""
     removes_if_owner_unknown: bool = False
-    """Whether a field that the manifest omits is removed if it is not known who has set it."""
+    """Whether a field that the manifest omits is assumed to be removed if its owner is unknown."""
     may_fill_in: bool = False
     """Whether a pipeline may still replace variables and decrypt values in the manifest."""
     marks: Value | None = None

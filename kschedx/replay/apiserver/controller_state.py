@@ -1,7 +1,8 @@
-"""The state that controllers keep in an object, and that its manifest therefore lacks.
+"""Keeps the state that controllers have put into an object when a manifest replaces that object.
 
-`--with` replaces whole objects. A user who passes the manifest of a claim does not mean to unbind
-it, and one who passes a Node with a new label does not mean to take its capacity away.
+The option `--with FILE` puts the objects of a file into the snapshot, in place of those with the
+same names. But a user who passes the manifest of a claim does not mean to unbind it, and one who
+passes a Node with a new label does not mean to take its capacity away.
 """
 
 from kschedx.base.record import replace
@@ -13,14 +14,18 @@ from kschedx.model.snapshot.snapshot import Snapshot, key_of
 
 
 def with_state_of_stored(item: Object, cluster: Snapshot) -> Object:
-    """Return `item` with the status and the binding of the stored object that it replaces.
+    """Return `item` with the status and the volume binding of the stored object that it replaces.
 
-    An item with a status of its own is from a dump, and is returned unchanged.
+    This applies to nodes, volumes and claims. An item that has a status of its own, as in the
+    output of `kubectl get`, is returned unchanged.
     """
     if not isinstance(item, Node | PersistentVolume | PersistentVolumeClaim):
         return item
     stored = cluster.get(type(item), key_of(item))
-    if stored is None or item.status != type(item)().status:
+    if stored is None:
+        return item
+    empty_status = type(item)().status
+    if item.status != empty_status:
         return item
     if isinstance(item, PersistentVolumeClaim) and isinstance(stored, PersistentVolumeClaim):
         return _with_binding_of_claim(item, stored)
@@ -33,7 +38,7 @@ def with_state_of_stored(item: Object, cluster: Snapshot) -> Object:
 def _with_binding_of_claim(
     claim: PersistentVolumeClaim, stored: PersistentVolumeClaim
 ) -> PersistentVolumeClaim:
-    """Return `claim` bound to the volume of `stored`, unless it asks for another one."""
+    """Return `claim` bound to the volume of `stored`, unless it names another volume or class."""
     keeps_volume = claim.spec.volume_name in ("", stored.spec.volume_name)
     keeps_class = claim.spec.storage_class_name in (None, stored.spec.storage_class_name)
     if not (stored.spec.volume_name and keeps_volume and keeps_class):

@@ -1,4 +1,9 @@
-"""Correction: what an option writes in place of a part of the user's change."""
+"""Corrections: other values for single fields in the change that a user wants to make.
+
+If a change breaks a workload, kschedx looks for a fix by simulating the change again with
+corrections, such as "use the old memory request" or "leave this field out". A correction applies to
+one request, that is, to the write of one object.
+"""
 
 from collections.abc import Iterable
 from typing import Any
@@ -9,14 +14,16 @@ from kschedx.model.cluster.references import ObjectName
 
 
 class FieldCorrection(Record):
-    """Another value for a field of a request. Without a path, the request is not sent."""
+    """Another value for one field of a request, or the omission of the whole request."""
 
     name: ObjectName
+    """The object that the request writes."""
     line: int = 0
-    """The line of the script that sends the request."""
+    """The line of the user's script that sends the request."""
     path: Path = ()
+    """The path of the field. If it is empty, the request is not sent at all."""
     value: Any = None
-    """None leaves the field out."""
+    """The value to write instead. None leaves the field out."""
 
     def __repr__(self) -> str:
         """Show no value, which may be secret."""
@@ -24,8 +31,8 @@ class FieldCorrection(Record):
 
 
 def corrected(document: Any, name: ObjectName, corrections: Iterable[FieldCorrection]) -> Any:
-    """Return an object's document with the corrections that are meant for it."""
-    for each in corrections:
-        if each.name == name and each.path:
-            document = with_field(document, each.path, each.value)
+    """Return `document`, the plain values of the object `name`, with its corrections applied."""
+    for correction in corrections:
+        if correction.name == name and correction.path:
+            document = with_field(document, correction.path, correction.value)
     return document

@@ -1,7 +1,8 @@
-"""How a request changes the pod template of a CronJob.
+"""Makes a change to a CronJob's pod template visible, even if it is in a field that kschedx drops.
 
-kschedx's types lack fields such as `hostPID` and `envFrom`. A CronJob that changes only in those
-must still differ from the stored one, or its next run would not be tested.
+kschedx's types have only the fields that affect scheduling, and lack others such as `hostPID` and
+`envFrom`. A CronJob that changes only in such fields must still differ from the stored one, or its
+next run would not be tested. So its template gets the annotation `CHANGED_FIELDS` with their names.
 """
 
 from kschedx.base.record import replace
@@ -20,7 +21,10 @@ from kschedx.replay.apiserver.proposal import Proposal
 
 
 def with_marked_template(new: PodOwner, proposal: Proposal, cluster: Snapshot) -> PodOwner:
-    """Return a written CronJob, whose template equals the stored one only if no field changes."""
+    """Return the CronJob `new`, with a template that equals the stored one only if nothing changes.
+
+    `proposal` is the write that has produced `new`, and has the stored CronJob.
+    """
     old = proposal.old
     if not isinstance(old, PodOwner):
         return with_start_in_template(new, cluster, is_draft=proposal.may_fill_in)
@@ -28,10 +32,12 @@ def with_marked_template(new: PodOwner, proposal: Proposal, cluster: Snapshot) -
     if not fields and _without_marks(new.template) == _without_marks(old.template):
         return new.with_template(old.template)
     new = with_start_in_template(new, cluster, is_draft=proposal.may_fill_in)
-    # The earlier mark stays a part of the new one, so that a second change of a field shows too.
-    earlier = old.template.metadata.annotations.get(CHANGED_FIELDS)
-    names = [earlier, *fields] if earlier else fields
-    return new.with_template_annotation(CHANGED_FIELDS, join_names(names)) if fields else new
+    if not fields:
+        return new
+    # The earlier annotation stays in the new one, so that a second change of a field shows too.
+    earlier_fields = old.template.metadata.annotations.get(CHANGED_FIELDS)
+    names = [earlier_fields, *fields] if earlier_fields else fields
+    return new.with_template_annotation(CHANGED_FIELDS, join_names(names))
 
 
 def _changed_fields(
@@ -42,17 +48,17 @@ def _changed_fields(
         before = template_in(old, proposal.before) or {}
         after = template_in(new, proposal.after) or {}
         return changed_fields(before, after)
-    # A snapshot file has only the annotations that stand for those fields.
+    # A snapshot file lacks the dropped fields. It has only annotations that summarize some of them.
     if added := added_to_saved(old, new, cluster):
         return [added]
-    # The manifest may also remove a setting that admission requires.
+    # The manifest may also remove a setting that Pod Security admission requires.
     if traits_of(old, cluster) != traits_of(new, cluster):
         return ["security settings"]
     return []
 
 
 def _without_marks(template: PodTemplate) -> PodTemplate:
-    """Return a template without the annotations that an earlier write has added."""
+    """Return a template without the annotations that kschedx has added in an earlier write."""
     metadata = as_written(template).metadata
     marks = CHANGED_FIELDS, INVALID_POD
     kept = {key: value for key, value in metadata.annotations.items() if key not in marks}

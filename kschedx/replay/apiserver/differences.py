@@ -1,4 +1,9 @@
-"""The fields in which two versions of an object differ."""
+"""Comparison of two versions of an object, field by field.
+
+This tells which fields a request changes, such as `spec.template.spec.containers[app].image`.
+Fields that only the server writes are ignored, and so are other spellings of the same value, such
+as "1Gi" and "1024Mi".
+"""
 
 from collections.abc import Iterator
 from itertools import zip_longest
@@ -15,10 +20,11 @@ from kschedx.replay.apiserver.merge import by_merge_key, differs
 WRITABLE: Final = ("labels", "annotations", "finalizers", "ownerReferences")
 """The fields of an existing object's metadata that a request can change."""
 NOT_FROM_MANIFESTS: Final = ("kschedx.io/", LAST_APPLIED)
-"""The beginnings of the annotations that kschedx and kubectl add."""
+"""The prefixes of the annotation keys that kschedx and kubectl add to objects."""
 NOT_WRITTEN: Final = ("apiVersion", "kind", "metadata", "status")
-_IN_ORDER: Final = ("Container", "EnvVar")
-"""The items of merged lists whose order has a meaning."""
+"""The top-level fields that are not part of an object's content, unlike `spec` or `data`."""
+_ORDERED_ITEM_TYPES: Final = ("Container", "EnvVar")
+"""The types of list items whose order matters, although their lists are merged by key."""
 
 
 class FieldChange(Record):
@@ -28,73 +34,99 @@ class FieldChange(Record):
     old: Any
     new: Any
     is_in_whole_item: bool = False
-    """Whether it belongs to an item of a list that is added or removed."""
+    """Whether the field is inside a list item, such as a container, that is added or removed."""
 
     def __repr__(self) -> str:
         """Show no value, which may be secret."""
         return format_path(self.path)
 
     def overlaps(self, other: "FieldChange") -> bool:
-        return all(one == two for one, two in zip(self.path, other.path, strict=False))
+        """Return whether the two changes are of the same field, or one field contains the other."""
+        pairs = zip(self.path, other.path, strict=False)
+        return all(step == other_step for step, other_step in pairs)
 
 
 def differences(old: Value | None, new: Value | None, schema: Schema) -> tuple[FieldChange, ...]:
     """Return the innermost fields that differ, without those that only the server writes."""
-    return tuple(_differences(_written(old), _written(new), schema, ()))
+    return tuple(_differences(_writable_part(old), _writable_part(new), schema, ()))
 
 
-def _written(document: Value | None) -> Value:
-    stated = (document or {}).get("metadata") or {}
-    metadata = {name: stated.get(name) for name in WRITABLE}
-    fields = {name: part for name, part in (document or {}).items() if name not in NOT_WRITTEN}
-    return {"metadata": metadata, **fields}
+def _writable_part(document: Value | None) -> Value:
+    """Return the fields of an object that a request can change."""
+    document = document or {}
+    all_metadata = document.get("metadata") or {}
+    metadata = {name: all_metadata.get(name) for name in WRITABLE}
+    content = {name: value for name, value in document.items() if name not in NOT_WRITTEN}
+    return {"metadata": metadata, **content}
 
 
 def _differences(old: Any, new: Any, schema: Schema, path: Path) -> Iterator[FieldChange]:
+    """Yield the innermost differences between the two values at `path`."""
     if old == new:
         return
     if schema.type == "PodSpec" and old and new:
-        old, new = normalize_pod_spec(old), normalize_pod_spec(new)
-    if all(isinstance(each, dict | None) for each in (old, new)):
-        yield from _in_fields(old, new, schema, path)
-    elif all(isinstance(each, list | None) for each in (old, new)):
-        yield from _in_items(old or [], new or [], schema, path)
-    elif differs(old, new) if schema.type == "quantity" else old != new:
+        # Fill in the defaults, so that stating or omitting one does not count as a change.
+        old = normalize_pod_spec(old)
+        new = normalize_pod_spec(new)
+    if isinstance(old, dict | None) and isinstance(new, dict | None):
+        yield from _differences_in_mapping(old, new, schema, path)
+    elif isinstance(old, list | None) and isinstance(new, list | None):
+        yield from _differences_in_list(old or [], new or [], schema, path)
+    elif schema.type != "quantity" or differs(old, new):  # quantities are compared by amount
         yield FieldChange(path, old, new)
 
 
-def _in_fields(old: Any, new: Any, schema: Schema, path: Path) -> Iterator[FieldChange]:
-    if not (old or new or schema.is_map):  # such as emptyDir: {}
+def _differences_in_mapping(
+    old: Any, new: Any, schema: Schema, path: Path
+) -> Iterator[FieldChange]:
+    """Yield the differences between two objects or maps, either of which may be None."""
+    # An empty object that is added or removed, such as `emptyDir: {}`, is a change in itself.
+    if not (old or new or schema.is_map):
         yield FieldChange(path, old, new)
-    for key in sorted({*(old or ()), *(new or ())}, key=str):
-        was = (old or {}).get(key)
-        now = (new or {}).get(key)
+    old = old or {}
+    new = new or {}
+    for key in sorted({*old, *new}, key=str):
         if path[-1:] == ("annotations",) and str(key).startswith(NOT_FROM_MANIFESTS):
             continue
-        if schema.is_map or was not in ("", None) or now not in ("", None):
-            yield from _differences(was, now, schema.of(key), (*path, str(key)))
+        old_value = old.get(key)
+        new_value = new.get(key)
+        # An empty string equals no value in a field, but not in a map such as the labels.
+        if schema.is_map or old_value not in ("", None) or new_value not in ("", None):
+            yield from _differences(old_value, new_value, schema.of(key), (*path, str(key)))
 
 
 def _are_scalars(*values: Any) -> bool:
-    return not any(isinstance(each, dict | list) for each in values)
+    return not any(isinstance(value, dict | list) for value in values)
 
 
-def _in_items(old: list[Any], new: list[Any], schema: Schema, path: Path) -> Iterator[FieldChange]:
+def _differences_in_list(
+    old: list[Any], new: list[Any], schema: Schema, path: Path
+) -> Iterator[FieldChange]:
+    """Yield the differences between two lists.
+
+    Items are paired by their merge key, such as a container's name, or else by their position. A
+    list of scalars changes as a whole.
+    """
     if schema.keys:
-        was = by_merge_key(old, schema)
-        now = by_merge_key(new, schema)
-        for key in was | now:
-            yield from _in_item(was.get(key), now.get(key), schema.item, (*path, f"[{key[0]}]"))
-        orders = [key for key in was if key in now], [key for key in now if key in was]
-        if schema.item.type in _IN_ORDER and orders[0] != orders[1]:
-            yield FieldChange(path, [key[0] for key in orders[0]], [key[0] for key in orders[1]])
+        old_items = by_merge_key(old, schema)
+        new_items = by_merge_key(new, schema)
+        for key in old_items | new_items:
+            item_path = (*path, f"[{key[0]}]")
+            yield from _differences_in_item(
+                old_items.get(key), new_items.get(key), schema.item, item_path
+            )
+        old_order = [key for key in old_items if key in new_items]
+        new_order = [key for key in new_items if key in old_items]
+        if schema.item.type in _ORDERED_ITEM_TYPES and old_order != new_order:
+            yield FieldChange(path, [key[0] for key in old_order], [key[0] for key in new_order])
     elif not _are_scalars(*old, *new):
-        for number, (one, other) in enumerate(zip_longest(old, new)):
-            yield from _in_item(one, other, schema.item, (*path, f"[{number}]"))
+        for index, (old_item, new_item) in enumerate(zip_longest(old, new)):
+            yield from _differences_in_item(old_item, new_item, schema.item, (*path, f"[{index}]"))
     elif old != new:
         yield FieldChange(path, old or None, new or None)
 
 
-def _in_item(old: Any, new: Any, schema: Schema, path: Path) -> Iterator[FieldChange]:
+def _differences_in_item(old: Any, new: Any, schema: Schema, path: Path) -> Iterator[FieldChange]:
+    """Yield the differences in a list item. `old` or `new` is None if it is added or removed."""
     for change in _differences(old, new, schema, path):
         yield replace(change, is_in_whole_item=True) if None in (old, new) else change

@@ -1,4 +1,10 @@
-"""Objects as plain values: the form in which the server stores them, and their parts."""
+"""Helpers for "documents": Kubernetes objects as plain JSON values.
+
+kschedx has objects in two forms. A document can have every field, which merging and validation
+need. A typed object, such as a `Deployment`, has only the fields that kschedx reads. This module
+converts documents to typed objects, imitates what kubectl and the server change before they store a
+document, and finds parts of one.
+"""
 
 import json
 from base64 import b64encode
@@ -17,31 +23,36 @@ T = TypeVar("T", bound=Object)
 
 
 def as_stated(document: Value, kind: type[T]) -> T:
-    """Return an object in its type, without defaults. Raises WrongTypeError."""
-    version, name = (str(document.get(key, "")) for key in ("apiVersion", "kind"))
-    return convert(to_current_version(version, name, document), kind)
+    """Convert a document to the type `kind`, without adding defaults. Raises WrongTypeError."""
+    version = str(document.get("apiVersion", ""))
+    kind_name = str(document.get("kind", ""))
+    return convert(to_current_version(version, kind_name, document), kind)
 
 
 def as_typed(document: Value, kind: type[T], release: Release) -> T:
-    """Return an object in its type, with defaults. Raises WrongTypeError."""
+    """Convert a document to the type `kind`, with the server's defaults. Raises WrongTypeError."""
     return apply_defaults(as_stated(document, kind), release)
 
 
 def as_stored(document: Value) -> Value:
-    """Move a Secret's `stringData` into its `data`, from which no later apply removes it."""
+    """Return a Secret with its `stringData` encoded into `data`, as the server stores it.
+
+    A later apply that drops a key from `stringData` therefore does not remove it. Other documents
+    are returned unchanged.
+    """
     if document.get("kind") != "Secret" or not isinstance(document.get("stringData"), dict):
         return document
-    rest = dict(document)
-    texts = rest.pop("stringData").items()
+    secret = dict(document)
+    texts = secret.pop("stringData").items()
     encoded = {
         key: b64encode(str(text or "").encode(errors="replace")).decode() for key, text in texts
     }
-    data = rest.get("data")
-    return rest | {"data": (data if isinstance(data, dict) else {}) | encoded}
+    data = secret.get("data")
+    return secret | {"data": (data if isinstance(data, dict) else {}) | encoded}
 
 
 def with_last_applied(document: Value, manifest: Value) -> Value:
-    """Return an object with the annotation from which the next apply learns what was dropped."""
+    """Return `document` with `manifest` in kubectl's last-applied-configuration annotation."""
     metadata = document.get("metadata") or {}
     text = json.dumps(manifest, default=str, ensure_ascii=False, separators=(",", ":"))
     annotations = {**(metadata.get("annotations") or {}), LAST_APPLIED: text}
@@ -49,13 +60,16 @@ def with_last_applied(document: Value, manifest: Value) -> Value:
 
 
 def metadata_of(document: Any) -> Object:
-    """Return an object with the labels and annotations of a document, whatever its kind."""
+    """Return a typed object that has only the labels and annotations of a document of any kind."""
 
-    def texts(name: str) -> dict[str, str]:
-        found = value_at(document, f"metadata.{name}")
-        return {str(k): str(text) for k, text in found.items()} if isinstance(found, dict) else {}
+    def string_map(name: str) -> dict[str, str]:
+        entries = value_at(document, f"metadata.{name}")
+        if not isinstance(entries, dict):
+            return {}
+        return {str(key): str(value) for key, value in entries.items()}
 
-    return Object(metadata=ObjectMeta(labels=texts("labels"), annotations=texts("annotations")))
+    metadata = ObjectMeta(labels=string_map("labels"), annotations=string_map("annotations"))
+    return Object(metadata=metadata)
 
 
 def pod_spec_in(document: Any) -> Value | None:
@@ -66,7 +80,7 @@ def pod_spec_in(document: Any) -> Value | None:
 
 
 def containers_in(document: Value) -> list[Value]:
-    """Return the containers and init containers of an object, which the caller may change."""
+    """Return the init containers and containers of a document. They are not copies."""
     spec = pod_spec_in(document) or {}
-    lists = spec.get("initContainers"), spec.get("containers")
-    return [each for items in lists for each in items or () if isinstance(each, dict)]
+    containers = [*(spec.get("initContainers") or ()), *(spec.get("containers") or ())]
+    return [container for container in containers if isinstance(container, dict)]

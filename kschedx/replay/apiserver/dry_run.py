@@ -1,7 +1,13 @@
-"""The question that a write puts to the real API server, and what its answer means.
+"""Server-side dry runs: what to ask the real API server about a write, and what its answer means.
 
-A change is simulated once to collect the questions. They are sent together, and the simulations
-that count find the answers in `Snapshot.dry_runs`.
+kschedx does not model webhooks and admission policies, so with `--dry-run=server` it asks the
+cluster. A user's change is first simulated once to collect a `DryRunQuestion` for each write. The
+questions are sent together, and later simulations find the answers in `Snapshot.dry_runs`.
+
+A dry run stores nothing, so the server judges each write without the change's earlier steps. A
+failure is therefore either a refusal, or a "doubt" if it may not happen in the real apply, or it is
+ignored. Below, `first` is the cluster before the change, and `now` is the simulated cluster after
+the earlier steps.
 """
 
 import json
@@ -31,6 +37,7 @@ from kschedx.model.snapshot.admission.unread_fields import REAL_POD
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import BY_TYPE
 from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.apiserver.apply import Method
 from kschedx.replay.apiserver.differences import WRITABLE
 from kschedx.replay.apiserver.documents import pod_spec_in
 from kschedx.replay.apiserver.earlier_steps import OF_QUOTA, EarlierSteps
@@ -40,105 +47,128 @@ from kschedx.replay.apiserver.write import DryRunResult, Write
 
 W = TypeVar("W", bound=Workload)
 Verb = Literal["create", "merge", "apply", "replace", "get"]
-_OF_KUBECTL: Final = {
+_KUBECTL_MANAGERS: Final = {
     "apply": KUBECTL.manager,
     "create": "kubectl-create",
     "merge": CLIENT_SIDE,
     "replace": "kubectl-replace",
 }
-"""The field managers of kubectl. They also stand in for that of an unknown tool."""
+"""The field manager of kubectl for each verb. These names are also used for an unknown tool."""
 
 
 class DryRunQuestion(Struct, frozen=True):
-    """One write as its tool would send it. It may hold secrets."""
+    """One write as its tool would send it, to be tried as a dry run. It may hold secrets."""
 
     verb: Verb
-    """A client-side apply or an edit is a "merge". An "apply" is server-side.
+    """The kind of request. A client-side apply or an edit is a "merge". An "apply" is server-side.
 
-    With "get", only the pod of an unchanged template is tried.
+    With "get", the workload is only read, so that a pod of its unchanged template can be tried.
     """
     document: Value
     namespace: str
     last: Value | None = None
-    """The version whose further fields a merge removes; None to take kubectl's annotation."""
+    """The previous version. A merge removes the fields that this has and `document` lacks.
+
+    If it is None, the previous version comes from kubectl's last-applied annotation.
+    """
     manager: str = ""
     forces_conflicts: bool = False
     knows_tool: bool = False
     """Whether the tool is known, and so its manager and whether it forces conflicts."""
     is_strict: bool = False
     may_fill_in: bool = False
+    """Whether a pipeline may still replace variables in the document."""
     with_pod: bool = False
-    """Whether a pod of its template is tried too."""
+    """Whether to try a pod of the workload's template too."""
     lacking: tuple[str, ...] = ()
-    """The fields of that pod, or of a Pod, which name an object that only the change creates."""
+    """The pod's fields, such as "serviceAccountName", that name an object which is still missing.
+
+    Only the change creates that object, so the pod is tried without these fields.
+    """
     claims_for: str = ""
-    """The new pod of a StatefulSet whose claims are tried too."""
+    """The name of a StatefulSet's new pod, whose claims are tried too; else empty."""
 
     def __repr__(self) -> str:
         return f"DryRunQuestion({self.verb})"
 
     @property
     def key(self) -> bytes:
+        """The key of this question's answer in `Snapshot.dry_runs`."""
         return json.dumps(as_document(self), sort_keys=True, default=str).encode()
 
 
 class DryRunAnswer(Record):
-    """The replies to a question, with masked messages and without their objects."""
+    """The server's replies to a question. They have no bodies, and secrets in them are masked."""
 
     of_object: Reply
+    """The reply to the write itself."""
     of_pod: Reply | None = None
+    """The reply for a pod of the workload's template; None if no pod was tried."""
     pod: Pod | None = None
-    """The pod as admission has left it."""
+    """That pod with the changes that admission has made, such as injected containers."""
 
 
 def question_for(
     write: Write, proposal: Proposal, first: Snapshot, now: Snapshot
 ) -> DryRunQuestion | None:
-    """Return None if the server, which has not seen the earlier steps, cannot be asked."""
+    """Return the dry run for a write; None if the real server cannot be asked about it."""
     name = write.name
-    manifest = proposal.manifest
     method = proposal.method.sent_as or proposal.method
+    # The real server does not have a namespace that only an earlier step creates.
     is_new_namespace = (
         name.namespace and first.all(Namespace) and not first.get(Namespace, name.namespace)
     )
     # kubectl scale writes to a subresource, which takes other rights.
-    is_scaling = manifest is None and [c.path for c in write.changes] == [("spec", "replicas")]
+    is_edit = proposal.manifest is None
+    is_scaling = is_edit and [change.path for change in write.changes] == [("spec", "replicas")]
     if write.is_malformed or is_new_namespace or is_scaling:
         return None
-    verb: Verb = "replace" if method.replaces else "apply" if method.server_side else "merge"
-    document = manifest or proposal.after
+
+    verb = _verb_of(method)
+    document = proposal.manifest or proposal.after
     last = proposal.last
-    if method.creates:
-        verb = "create"
-    elif verb == "merge" and proposal.before and proposal.is_stored:
-        is_exact = proposal.is_whole or manifest is None
-        document, last = (proposal.after, proposal.before) if is_exact else (document, last)
-    templates = [
-        templates_of(each) if isinstance(each, PodOwner) else () for each in (write.old, write.new)
-    ]
-    with_pod = len(templates[1]) == 1 and (templates[0] != templates[1] or write.may_hide_rollout)
-    has_pod = with_pod or (isinstance(write.new, Pod) and write.old is None)
-    spec = pod_spec_in(proposal.after) if has_pod else None
+    is_result_exact = proposal.is_whole or is_edit
+    if verb == "merge" and proposal.before and proposal.is_stored and is_result_exact:
+        # The merge has been computed already, so the patch is the difference of the two versions.
+        document = proposal.after
+        last = proposal.before
+
+    old_templates = templates_of(write.old) if isinstance(write.old, PodOwner) else ()
+    new_templates = templates_of(write.new) if isinstance(write.new, PodOwner) else ()
+    with_pod = len(new_templates) == 1 and (
+        old_templates != new_templates or write.may_hide_rollout
+    )
+    creates_pod = with_pod or (isinstance(write.new, Pod) and write.old is None)
+    pod_spec = pod_spec_in(proposal.after) if creates_pod else None
+
     tool = method.tool or UNKNOWN
-    usual = _OF_KUBECTL[verb] if tool in (KUBECTL, UNKNOWN) else tool.manager
+    usual_manager = _KUBECTL_MANAGERS[verb] if tool in (KUBECTL, UNKNOWN) else tool.manager
     return DryRunQuestion(
-        verb,
-        _as_sent(document, method.marks or {}),
-        name.namespace,
-        last and _as_sent(last, {}),
-        method.manager or usual,
-        method.forces_conflicts,
-        tool is not UNKNOWN,
-        method.is_strict,
-        method.may_fill_in,
-        with_pod,
-        tuple(_lacking(spec, name.namespace, first, now)),
-        _pod_with_new_claims(write, first),
+        verb=verb,
+        document=_as_sent(document, method.marks or {}),
+        namespace=name.namespace,
+        last=last and _as_sent(last, {}),
+        manager=method.manager or usual_manager,
+        forces_conflicts=method.forces_conflicts,
+        knows_tool=tool is not UNKNOWN,
+        is_strict=method.is_strict,
+        may_fill_in=method.may_fill_in,
+        with_pod=with_pod,
+        lacking=tuple(_references_to_new_objects(pod_spec, name.namespace, first, now)),
+        claims_for=_pod_with_new_claims(write, first),
     )
 
 
+def _verb_of(method: Method) -> Verb:
+    if method.creates:
+        return "create"
+    if method.replaces:
+        return "replace"
+    return "apply" if method.server_side else "merge"
+
+
 def question_for_next_pod(write: Write, first: Snapshot) -> DryRunQuestion:
-    """Return the question for a workload that gets more pods of the template that it has."""
+    """Return the dry run for a workload that gets more pods, while its template stays the same."""
     kind = BY_TYPE[type(write.item)]
     name = write.name
     document = {"apiVersion": kind.api_version, "kind": kind.kind, "metadata": {"name": name.name}}
@@ -147,32 +177,46 @@ def question_for_next_pod(write: Write, first: Snapshot) -> DryRunQuestion:
 
 
 def _pod_with_new_claims(write: Write, first: Snapshot) -> str:
-    if not (isinstance(item := write.new, Workload) and item.claim_templates and item.replicas):
+    """Return the name of a StatefulSet's last pod if any of its claims is missing; else empty."""
+    workload = write.new
+    if not (isinstance(workload, Workload) and workload.claim_templates and workload.replicas):
         return ""
-    last = f"{item.name}-{item.first_ordinal + item.replicas - 1}"
-    keys = (f"{item.namespace}/{each.metadata.name}-{last}" for each in item.claim_templates)
-    return "" if all(first.get(PersistentVolumeClaim, key) for key in keys) else last
+    last_pod = f"{workload.name}-{workload.first_ordinal + workload.replicas - 1}"
+    for template in workload.claim_templates:
+        claim_key = f"{workload.namespace}/{template.metadata.name}-{last_pod}"
+        if not first.get(PersistentVolumeClaim, claim_key):
+            return last_pod
+    return ""
 
 
 def _as_sent(document: Value, marks: Value) -> Value:
-    stated = document.get("metadata") or {}
-    metadata = {key: stated[key] for key in ("name", "namespace", *WRITABLE) if key in stated}
+    """Return a document without its status, the server's metadata and kschedx's annotations.
+
+    `marks` has the "labels" and "annotations" that the deploy tool would add.
+    """
+    all_metadata = document.get("metadata") or {}
+    sent_keys = ("name", "namespace", *WRITABLE)
+    metadata = {key: all_metadata[key] for key in sent_keys if key in all_metadata}
     metadata |= {key: (metadata.get(key) or {}) | added for key, added in marks.items() if added}
     if annotations := metadata.get("annotations"):
         metadata["annotations"] = {
-            k: v for k, v in annotations.items() if not k.startswith("kschedx.io/")
+            key: text for key, text in annotations.items() if not key.startswith("kschedx.io/")
         }
-    return {key: part for key, part in document.items() if key != "status"} | {"metadata": metadata}
+    without_status = {key: value for key, value in document.items() if key != "status"}
+    return without_status | {"metadata": metadata}
 
 
-def _lacking(spec: Value | None, namespace: str, first: Snapshot, now: Snapshot) -> Iterator[str]:
-    named: dict[str, tuple[type[Object], str]] = {
+def _references_to_new_objects(
+    spec: Value | None, namespace: str, first: Snapshot, now: Snapshot
+) -> Iterator[str]:
+    """Yield the fields of a pod spec that name an object which only the earlier steps create."""
+    kinds_by_field: dict[str, tuple[type[Object], str]] = {
         "serviceAccountName": (ServiceAccount, f"{namespace}/"),
         "priorityClassName": (PriorityClass, ""),
         "runtimeClassName": (RuntimeClass, ""),
     }
-    for field, (kind, prefix) in named.items():
-        key = f"{prefix}{value_at(spec, field)}"
+    for field, (kind, key_prefix) in kinds_by_field.items():
+        key = f"{key_prefix}{value_at(spec, field)}"
         if now.get(kind, key) and not first.get(kind, key):
             yield field
 
@@ -184,27 +228,38 @@ def with_answer(
     earlier: EarlierSteps,
     admissions: tuple[Admission, Admission],
 ) -> Write:
-    """Return the write as the real server judges it.
+    """Return the write with the result of its dry run, and with the real server's refusal if any.
 
-    `admissions` are those of the cluster before the change, and after the earlier steps.
+    `admissions` are kschedx's models of admission before the change and after the earlier steps.
     """
     reply = answer.of_object
-    result = DryRunResult(warnings=answer.of_object.warnings)
-    of_pod = reply if isinstance(write.new, Pod) else answer.of_pod
-    codes = replayed_codes(of_pod) if of_pod else frozenset()
-    was_replayed, is_confirmed = (is_replayed(codes, write.new, each) for each in admissions)
-    if of_pod and is_confirmed:
-        result = replace(result, confirmation=_failure(of_pod))
-        if of_pod is reply:
+    result = DryRunResult(warnings=reply.warnings)
+
+    # If kschedx's own model refuses the pod for the same reason, the server only confirms that.
+    pod_reply = reply if isinstance(write.new, Pod) else answer.of_pod
+    codes = replayed_codes(pod_reply) if pod_reply else frozenset()
+    admission_before, admission_now = admissions
+    was_replayed = is_replayed(codes, write.new, admission_before)
+    is_confirmed = is_replayed(codes, write.new, admission_now)
+    if pod_reply and is_confirmed:
+        result = replace(result, confirmation=_describe_failure(pod_reply))
+        if pod_reply is reply:
             return replace(write, dry_run=result)
-    before_pod = replace(earlier, ends_refusal=was_replayed)
-    earlier = before_pod if of_pod is reply else earlier
-    refusal, doubt = ("", "") if reply.succeeds else _meaning(reply, write.name, question, earlier)
+    # If the model refuses the pod only before the earlier steps, then these steps end the refusal.
+    steps_before_pod = replace(earlier, ends_refusal=was_replayed)
+    if pod_reply is reply:
+        earlier = steps_before_pod
+
+    refusal = doubt = ""
+    if not reply.succeeds:
+        refusal, doubt = _interpret_failure(reply, write.name, question, earlier)
     if reply.is_admitted and not (refusal or doubt):
-        certain = tuple(each for each in write.problems if each.is_certain)
+        # The server's acceptance settles the problems that kschedx was not sure of.
+        certain_problems = tuple(problem for problem in write.problems if problem.is_certain)
         result = replace(result, is_accepted=True)
-        result = result if is_confirmed else _with_pod(result, question, answer, before_pod)
-        return replace(write, problems=certain, dry_run=result)
+        if not is_confirmed:
+            result = _with_pod_result(result, question, answer, steps_before_pod)
+        return replace(write, problems=certain_problems, dry_run=result)
     if refusal and question.may_fill_in and _is_about_variable(reply, question.document):
         doubt = f'it refuses a variable that may still be filled in: "{reply.message}"'
     elif refusal:
@@ -214,32 +269,38 @@ def with_answer(
 
 
 def _is_about_variable(reply: Reply, document: Value) -> bool:
-    """Return whether the server quotes a variable that was sent. It quotes no Secret."""
-    if document.get("kind") == "Secret":
+    """Return whether the server's message quotes a variable in the document, such as ${TAG}."""
+    if document.get("kind") == "Secret":  # The server does not quote the values of a Secret.
         return bool(placeholders_in(document))
-    return any(reply.says(re.escape(each)) for each in placeholders_in(document))
+    return any(reply.says(re.escape(variable)) for variable in placeholders_in(document))
 
 
 def result_for_next_pod(
     question: DryRunQuestion, answer: DryRunAnswer, written: Collection[ObjectName]
 ) -> DryRunResult:
-    """Return what the answer to `question_for_next_pod` means, if these objects are written."""
+    """Interpret the answer to `question_for_next_pod`.
+
+    `written` are the objects that the change writes, which may take away a reason for a refusal.
+    """
     if not answer.of_object.succeeds:
         return DryRunResult(doubt=answer.of_object.message)
-    return _with_pod(DryRunResult(is_accepted=True), question, answer, EarlierSteps(written))
+    return _with_pod_result(DryRunResult(is_accepted=True), question, answer, EarlierSteps(written))
 
 
-def _with_pod(
+def _with_pod_result(
     result: DryRunResult, question: DryRunQuestion, answer: DryRunAnswer, earlier: EarlierSteps
 ) -> DryRunResult:
+    """Return `result` with the outcome of the dry run for the workload's pod."""
     if (reply := answer.of_pod) is None or reply.succeeds:
         return replace(result, pod=answer.pod)
     if reply.says(OF_QUOTA):
-        return result  # the simulation knows which pods go first
-    if reply.says("cannot create resource"):
+        return result  # Only the simulation knows which old pods go first and free their quota.
+    if reply.says("cannot create resource"):  # The user lacks a right that the controller has.
         return replace(result, doubt="you may not create the pod that would show its admission")
     earlier = replace(earlier, has_changed_object=False)  # no earlier step has made this pod
-    refusal, doubt = _meaning(reply, ObjectName("Pod", question.namespace, ""), question, earlier)
+    refusal, doubt = _interpret_failure(
+        reply, ObjectName("Pod", question.namespace, ""), question, earlier
+    )
     return replace(
         result,
         pod_refusal=refusal,
@@ -249,34 +310,44 @@ def _with_pod(
     )
 
 
-def _meaning(
+def _interpret_failure(
     reply: Reply, name: ObjectName, question: DryRunQuestion, earlier: EarlierSteps
 ) -> tuple[str, str]:
-    """Return a clause on the refusal, or else one on a doubt. Both are empty if it is moot."""
-    quoted = f'"{reply.message}"'
-    is_fault = reply.is_fault and not reply.says("failed to create typed")  # as for a wrong field
-    if not reply.status:
+    """Return (refusal, doubt) for a failed dry run. Each is a clause for the user, or is empty.
+
+    There is a refusal if the real request would fail too, and a doubt if that is not known. Both
+    are empty if the earlier steps take away the reason for the failure.
+    """
+    if not reply.status:  # The request was not sent, or got no usable answer.
         return "", reply.message
-    if is_fault or reply.says("does not support dry run"):
+    quoted = f'"{reply.message}"'
+    # The server reports a wrong field in a server-side apply as its own error, but it is a refusal.
+    is_server_fault = reply.is_fault and not reply.says("failed to create typed")
+    if is_server_fault or reply.says("does not support dry run"):
         return "", f"it answers {quoted}"
     if earlier.remove(reply, name):
         return "", ""
     if earlier.may_remove(reply, name):
         return "", f"without the earlier steps, it answers {quoted}"
     if question.lacking and name.kind == "Pod":
-        tried = f"its pod was tried without the {question.lacking[0]} that does not exist yet"
-        return "", f"{tried}, and got {quoted}"
+        return "", (
+            f"its pod was tried without the {question.lacking[0]} that does not exist yet, "
+            f"and got {quoted}"
+        )
     if reply.says("^Apply failed with") and not question.knows_tool:
         return "", f"if your tool applies as {question.manager} without force, it answers {quoted}"
-    return _failure(reply), ""
+    return _describe_failure(reply), ""
 
 
-def _failure(reply: Reply) -> str:
+def _describe_failure(reply: Reply) -> str:
     return f'its dry run fails with "{reply.message}"'
 
 
 def with_real_pod(item: W, result: DryRunResult) -> W:
-    """Return a workload whose new pods are refused, or changed, as that of its dry run was."""
+    """Return the workload with the result of its pod's dry run in an annotation of its template.
+
+    The simulation then refuses the workload's new pods, or changes them, as the real server did.
+    """
     if result.pod_refusal:
         return item.with_template_annotation(INVALID_POD, result.pod_refusal)
     if result.pod is None:

@@ -1,7 +1,12 @@
-"""Whether a dry run's refusal would still hold after the earlier steps of a change.
+"""Decides whether a dry run's refusal would still hold after the earlier steps of a change.
 
-The real server has not seen these steps. A refusal counts only if none of them has written what
-the server may have read for it.
+A change may first raise a quota and then create a pod. A dry run stores nothing, so the real API
+server judges the pod against the old quota. Its refusal counts only if no earlier step has written
+an object that the server may have read for it.
+
+There are two sorts of regular expressions here. Some match the server's message. The others match
+steps, written as "Service shop/web" for a write or a deletion, and also as "deleted Service
+shop/web" for a deletion. In those, {kind}, {namespace} and {name} stand for the refused object.
 """
 
 import re
@@ -13,69 +18,90 @@ from kschedx.base.words import kind_spellings
 from kschedx.model.api.reply import Reply
 from kschedx.model.cluster.references import ObjectName
 
-_BY_RIGHTS: Final = r"cannot \w+ resource|attempting to grant RBAC"
-_BY_POLICY: Final = r"denied (the )?request|failed calling webhook"
+# Patterns for the server's message.
+_REFUSED_BY_RBAC: Final = r"cannot \w+ resource|attempting to grant RBAC"
+_REFUSED_BY_POLICY: Final = r"denied (the )?request|failed calling webhook"
 OF_QUOTA: Final = r"exceeded quota|failed quota"
-_ROLES: Final = r"(Cluster)?Role(Binding)? .*"
-_POLICIES: Final = (
+
+# Patterns for steps.
+_ROLE_STEPS: Final = r"(Cluster)?Role(Binding)? .*"
+_POLICY_STEPS: Final = (
     r"\S*(AdmissionPolicy(Binding)?|WebhookConfiguration|\.\S*) .*|Namespace \S*/{namespace}"
 )
-"""The kinds that a policy may read. Any custom resource may be a policy or its parameter."""
-_MUTATORS: Final = r"Mutating.*"
-_FOR_PODS_AND_CLAIMS: Final = r"LimitRange {namespace}/.*|Namespace \S*/{namespace}"
-"""What admission reads for a pod or a claim without naming it in a refusal."""
-_REMOVED_BY: Final = {
+"""Writes of objects that a policy may read: policies, webhooks and the object's namespace.
+
+Any custom resource, whose kind has a dot here, may also be a policy or a policy's parameter.
+"""
+_MUTATOR_STEPS: Final = r"Mutating.*"
+"""Writes of mutating webhooks and policies, which change an object before it is validated."""
+_POD_AND_CLAIM_ADMISSION_STEPS: Final = r"LimitRange {namespace}/.*|Namespace \S*/{namespace}"
+"""Writes of objects that admission reads for a pod or a claim, but does not name in a refusal."""
+_STEPS_THAT_END_REFUSAL: Final = {
     r"already exists": r"deleted {kind} {namespace}/({name})?",
     r"provided \w+ is already allocated": r"{kind} .*",
     OF_QUOTA: r"(deleted {kind}|ResourceQuota) {namespace}/.*",
     r"is invalid|unknown field|not declared in schema|has no kind": r"{definition} .*",
     r"[Rr]ole.* not found": r"(Cluster)?Role .*",
 }
-"""Refusals, and the earlier writes after which the simulated verdict holds instead."""
+"""For the message of a refusal, the steps after which it is void and the simulation decides.
+
+{definition} matches "CustomResourceDefinition" if the refused object has a custom kind.
+"""
 
 
 class EarlierSteps(Record):
-    """What a change has done before one request."""
+    """What a user's change has written and deleted before one request."""
 
     written: Collection[ObjectName]
-    """The objects that it has written or deleted."""
+    """The objects that the steps have written or deleted."""
     deleted: Collection[ObjectName] = ()
     has_changed_object: bool = False
-    """Whether it has changed the stored object that the request updates."""
+    """Whether a step has changed the very object that the request updates."""
     ends_refusal: bool = False
-    """Whether the replay refuses the request without these steps, but not after them."""
+    """Whether kschedx's own model refuses the request without the steps, but not after them."""
 
     def remove(self, reply: Reply, name: ObjectName) -> bool:
         """Return whether the steps take away the reason for which the server refuses an object."""
-        if reply.says(_BY_RIGHTS) or reply.says(_BY_POLICY):
-            return False
-        writes = (each for refusal, each in _REMOVED_BY.items() if reply.says(refusal))
-        return self.ends_refusal or self._have_any(writes, name)
+        if reply.says(_REFUSED_BY_RBAC) or reply.says(_REFUSED_BY_POLICY):
+            return False  # These are not simulated, so it cannot be known that they would pass.
+        patterns = (
+            step for refusal, step in _STEPS_THAT_END_REFUSAL.items() if reply.says(refusal)
+        )
+        return self.ends_refusal or self._any_step_matches(patterns, name)
 
     def may_remove(self, reply: Reply, name: ObjectName) -> bool:
         """Return whether the steps have written anything that the refusal may depend on."""
-        if reply.says(_BY_RIGHTS):
-            return self._have_any([_ROLES], name)
-        read = [_POLICIES if reply.says(_BY_POLICY) else _MUTATORS]
+        if reply.says(_REFUSED_BY_RBAC):
+            return self._any_step_matches([_ROLE_STEPS], name)
+        patterns = [_POLICY_STEPS if reply.says(_REFUSED_BY_POLICY) else _MUTATOR_STEPS]
         if name.kind in ("Pod", "PersistentVolumeClaim"):
-            read.append(_FOR_PODS_AND_CLAIMS)
-        if reply.says(OF_QUOTA):
-            read.append("{kind} {namespace}/.*")
-        others = {each.kind for each in self.written} - {name.kind}
-        words = (
-            re.escape(word) for kind in others for word in kind_spellings(kind.partition(".")[0])
+            patterns.append(_POD_AND_CLAIM_ADMISSION_STEPS)
+        if reply.says(OF_QUOTA):  # Other objects of the kind use the same quota.
+            patterns.append("{kind} {namespace}/.*")
+        return (
+            self.has_changed_object
+            or self._mentions_written_kind(reply, name)
+            or self._any_step_matches(patterns, name)
         )
-        is_named = any(reply.says(rf"(?i)\b{word}\b") for word in words)
-        return self.has_changed_object or is_named or self._have_any(read, name)
 
-    def _have_any(self, patterns: Iterable[str], name: ObjectName) -> bool:
-        """Return whether a pattern matches a step, such as "deleted Service shop/web"."""
+    def _mentions_written_kind(self, reply: Reply, name: ObjectName) -> bool:
+        """Return whether the message names a written kind, other than the refused object's."""
+        other_kinds = {written.kind for written in self.written} - {name.kind}
+        for kind in other_kinds:
+            for spelling in kind_spellings(kind.partition(".")[0]):
+                if reply.says(rf"(?i)\b{re.escape(spelling)}\b"):
+                    return True
+        return False
+
+    def _any_step_matches(self, patterns: Iterable[str], name: ObjectName) -> bool:
+        """Return whether any pattern matches any step. `name` is the refused object."""
         parts = dict(zip(("kind", "namespace", "name"), map(re.escape, name.parts), strict=True))
+        # Only the name of a custom kind has a dot. The pattern "$." matches nothing.
         definition = "CustomResourceDefinition" if "." in name.kind else "$."
-        filled = [re.compile(each.format(**parts, definition=definition)) for each in patterns]
-        steps = (
-            f"{verb}{each.kind} {each.namespace}/{each.name}"
-            for verb, names in (("", self.written), ("deleted ", self.deleted))
-            for each in names
-        )
-        return any(pattern.fullmatch(step) for step in steps for pattern in filled)
+        regexes = [re.compile(each.format(**parts, definition=definition)) for each in patterns]
+        for prefix, objects in (("", self.written), ("deleted ", self.deleted)):
+            for target in objects:
+                step = f"{prefix}{target.kind} {target.namespace}/{target.name}"
+                if any(regex.fullmatch(step) for regex in regexes):
+                    return True
+        return False

@@ -1,4 +1,7 @@
-"""The error for a request that is refused."""
+"""The errors for a request that cannot be made at all, such as creating an object that exists.
+
+An invalid field is not raised as an error. It is returned in `Write.problems`.
+"""
 
 from kschedx.base.errors import KschedxError
 

@@ -1,4 +1,11 @@
-"""The changes of objects other than workloads that the recorded table of the API server refuses."""
+"""Finds changes to immutable fields in objects other than workloads, and says what to do instead.
+
+For example, the API server refuses a new `roleRef` in a RoleBinding, and the user has to delete the
+binding first. Which changes are refused comes from the table in `update_rules.py`.
+
+The new version is compared with the stored object, as far as the input shows that. A snapshot file
+lacks many fields, and for those the new manifest is compared with the one that was applied last.
+"""
 
 from collections.abc import Iterator
 from typing import Any, Final
@@ -23,9 +30,9 @@ from kschedx.replay.apiserver.proposal import Proposal
 from kschedx.replay.apiserver.services import NEW_SERVICE
 from kschedx.replay.apiserver.update_rules import UpdateRules, update_rules
 
-_DEFINITION: Final = "CustomResourceDefinition"
-_NEVER_DELETE: Final = {
-    _DEFINITION: RefusalAdvice(
+_CRD: Final = "CustomResourceDefinition"
+_ADVICE_INSTEAD_OF_DELETION: Final = {
+    _CRD: RefusalAdvice(
         "Keep the old value", "deleting the definition deletes all objects of its kind"
     ),
     "PersistentVolume": RefusalAdvice(
@@ -39,95 +46,118 @@ _NEVER_DELETE: Final = {
     "VolumeAttributesClass": RefusalAdvice("Add a class with another name", or_keep=True),
 }
 """The advice for the kinds whose deletion does harm, or waits until nothing uses the object."""
-_OF_PODS: Final = (("containers",), ("initContainers",))
+_CONTAINER_LISTS: Final = (("containers",), ("initContainers",))
+"""The slices `path[1:2]` of the paths that lead into a pod's containers."""
 _BINDINGS: Final = ("ClusterRoleBinding", "RoleBinding")
 
 
 def refused_changes(proposal: Proposal, release: Release) -> Iterator[InvalidField]:
-    """Yield the refused changes of an object, at most one for each field."""
+    """Yield the refused changes of an object, at most one for each top-level field of its spec."""
     if proposal.before is None:
         return
-    version, kind = (str(proposal.after.get(key)) for key in ("apiVersion", "kind"))
+    version = str(proposal.after.get("apiVersion"))
+    kind = str(proposal.after.get("kind"))
     rules = update_rules(kind_with_group(version, kind), release.minor)
-    changes = (
-        (*_from_stored(proposal, rules), *_from_last(proposal, rules)) if rules.refused else ()
-    )
-    refused = [InvalidField.changed(each.path, *_as_quantities(each)) for each in changes]
-    if kind == _DEFINITION:
-        refused += _dropped_versions(proposal.before, proposal.after)
-    for invalid in {each.top_field: each for each in reversed(refused)}.values():
-        yield _with_advice(invalid, proposal.named.address)
+    changes: list[FieldChange] = []
+    if rules.refused:
+        changes += _refused_against_stored(proposal, rules)
+        changes += _refused_against_last_manifest(proposal, rules)
+    refusals = [InvalidField.changed(change.path, *_displayed_values(change)) for change in changes]
+    if kind == _CRD:
+        refusals += _dropped_versions(proposal.before, proposal.after)
+    # In reverse order, the first refusal of each field overwrites the later ones.
+    first_by_field = {refusal.top_field: refusal for refusal in reversed(refusals)}
+    for refusal in first_by_field.values():
+        yield _with_advice(refusal, proposal.named.address)
 
 
-def _as_quantities(change: FieldChange) -> Iterator[Any]:
-    """Yield the old and the new value. The resources of a pod were compared in billionths."""
-    is_amount = change.path[1:2] in _OF_PODS and "resources" in change.path
+def _displayed_values(change: FieldChange) -> Iterator[Any]:
+    """Yield the old and the new value as a message should show them."""
+    # A pod's resources were compared as numbers of billionths, and become quantities again.
+    is_amount = change.path[1:2] in _CONTAINER_LISTS and "resources" in change.path
     for value in (change.old, change.new):
         yield canonical_quantity(f"{value}n") if is_amount and isinstance(value, int) else value
 
 
-def _from_stored(proposal: Proposal, rules: UpdateRules) -> Iterator[FieldChange]:
-    """Yield the refused changes of the stored fields. Claims and Services have their own rules."""
+def _refused_against_stored(proposal: Proposal, rules: UpdateRules) -> Iterator[FieldChange]:
+    """Yield the refused changes between the stored object and its new version."""
     old = proposal.old
     new = proposal.new
-    manifest = proposal.manifest
+    # Claims and Services, the kinds in `MERGED`, have their own rules in claims.py and services.py.
     if isinstance(new, MERGED) or not proposal.is_stored:
         return
-    versions = proposal.before or {}, proposal.after
+    before = proposal.before or {}
+    after = proposal.after
     if old is not None and new is not None and not proposal.is_whole:
-        versions = as_document(apply_allow_list(old)), as_document(apply_allow_list(new))
-    is_exact = manifest is None or (proposal.is_whole and proposal.knows_owners)
-    for change in _changes(rules, *versions):
-        if is_exact or _is_stated(change, proposal):
+        # Compare only the fields that a snapshot file has, or all others would seem to be new.
+        before = as_document(apply_allow_list(old))
+        after = as_document(apply_allow_list(new))
+    # If the merge had to guess which fields are removed, only what the manifest sets is certain.
+    is_merge_exact = proposal.manifest is None or (proposal.is_whole and proposal.knows_owners)
+    for change in _refused_between(rules, before, after):
+        if is_merge_exact or _is_set_by_manifest(change, proposal):
             yield change
 
 
-def _is_stated(change: FieldChange, proposal: Proposal) -> bool:
+def _is_set_by_manifest(change: FieldChange, proposal: Proposal) -> bool:
     """Return whether a manifest gives a field another value, rather than leaving it out."""
     is_known_unset = proposal.is_whole and not isinstance(proposal.new, Pod)
     if change.new is None or (change.old is None and not is_known_unset):
         return False
-    if isinstance(proposal.new, Pod):  # admission has added to its lists
+    if isinstance(proposal.new, Pod):  # Admission has added to a pod's lists, such as tolerations.
         return not isinstance(change.new, list)
-    return _at(proposal.manifest, change) not in (None, "")
+    return _value_at_change(proposal.manifest, change) not in (None, "")
 
 
-def _from_last(proposal: Proposal, rules: UpdateRules) -> Iterator[FieldChange]:
-    """Yield the refused changes from the last manifest, in the fields that the input lacks."""
+def _refused_against_last_manifest(proposal: Proposal, rules: UpdateRules) -> Iterator[FieldChange]:
+    """Yield the refused changes since the last manifest, for a partly known stored object."""
     last = proposal.last
     manifest = proposal.manifest
     new = proposal.new
-    shows_all = proposal.is_stored and proposal.is_whole and not isinstance(new, MERGED)
-    if last is None or manifest is None or shows_all:
+    is_fully_compared = proposal.is_stored and proposal.is_whole and not isinstance(new, MERGED)
+    if last is None or manifest is None or is_fully_compared:
         return
     stored = proposal.before if proposal.is_stored else {}
-    # What the type of a claim or a Service has, their own rules judge.
-    typed = [
-        as_document(as_stated(m, type(new))) for m in (last, manifest) if isinstance(new, MERGED)
-    ]
-    stated = proposal.after if new is None else manifest
-    for change in _changes(rules, as_stored(last), stated):
-        is_stored = change.new is not None and _at(stored, change) == change.new
-        if not is_stored and all(_at(each, change) is None for each in typed):
+    # In a claim or a Service, the fields that kschedx's type has are left to the kind's own rules.
+    typed_parts: list[Value] = []
+    if isinstance(new, MERGED):
+        typed_parts = [as_document(as_stated(version, type(new))) for version in (last, manifest)]
+    new_version = proposal.after if new is None else manifest
+    for change in _refused_between(rules, as_stored(last), new_version):
+        # The cluster may be ahead of the last manifest.
+        has_value_already = (
+            change.new is not None and _value_at_change(stored, change) == change.new
+        )
+        if has_value_already:
+            continue
+        if all(_value_at_change(part, change) is None for part in typed_parts):
             yield change
 
 
-def _changes(rules: UpdateRules, old: Value, new: Value) -> Iterator[FieldChange]:
-    fields = ({k: v for k, v in each.items() if k != "metadata"} for each in (old, new))
-    was, now = ({"spec": {}} | rules.as_stored(rules.with_rules(each)) for each in fields)
-    return rules.refused_changes(was, now)
+def _refused_between(rules: UpdateRules, old: Value, new: Value) -> Iterator[FieldChange]:
+    """Return the refused changes between two versions of an object, outside its metadata."""
+
+    def comparable(document: Value) -> Any:
+        content = {key: value for key, value in document.items() if key != "metadata"}
+        return {"spec": {}} | rules.as_stored(rules.with_rules(content))
+
+    return rules.refused_changes(comparable(old), comparable(new))
 
 
-def _at(value: Value | None, change: FieldChange) -> Any:
+def _value_at_change(value: Value | None, change: FieldChange) -> Any:
+    """Return what another version of the object has at the path of `change`; None if nothing."""
     return value_at(value, ".".join(change.path))
 
 
 def _dropped_versions(old: Value, new: Value) -> Iterator[InvalidField]:
     """Yield a refusal if a CustomResourceDefinition loses the version of its stored objects."""
-    was, now = (value_at(definition, "spec.versions") for definition in (old, new))
-    names = [value_at(version, "name") for version in now] if isinstance(now, list) else []
-    for version in was if names and isinstance(was, list) else ():
-        if value_at(version, "storage") is True and (name := version.get("name")) not in names:
+    old_versions = value_at(old, "spec.versions")
+    new_versions = value_at(new, "spec.versions")
+    if not (isinstance(old_versions, list) and isinstance(new_versions, list) and new_versions):
+        return
+    new_names = [value_at(version, "name") for version in new_versions]
+    for version in old_versions:
+        if value_at(version, "storage") is True and (name := version.get("name")) not in new_names:
             remedy = RefusalAdvice(
                 "Keep it until its objects are migrated and status.storedVersions lacks it"
             )
@@ -135,8 +165,9 @@ def _dropped_versions(old: Value, new: Value) -> Iterator[InvalidField]:
 
 
 def _with_advice(refused: InvalidField, name: ObjectName) -> InvalidField:
-    if refused.remedy or name.kind in _NEVER_DELETE:
-        return replace(refused, remedy=refused.remedy or _NEVER_DELETE[name.kind])
+    """Return the refusal with a remedy. For most kinds, that is to delete the object first."""
+    if refused.remedy or name.kind in _ADVICE_INSTEAD_OF_DELETION:
+        return replace(refused, remedy=refused.remedy or _ADVICE_INSTEAD_OF_DELETION[name.kind])
     namespace = ("-n", name.namespace) if name.namespace else ()
     remedy = RefusalAdvice(
         f"Delete the {name.kind} before you apply",

@@ -1,4 +1,10 @@
-"""KnownObjects: the stored objects as plain values, and the manifests that were applied last."""
+"""What kschedx knows of each stored object as plain JSON values, while it simulates requests.
+
+To merge a manifest or apply a patch, the simulated API server needs all fields of the stored
+object. A snapshot of the cluster has typed objects with only the fields that kschedx reads. The
+other fields come from the input if it has them, or from an earlier simulated request. This module
+also remembers the manifest that each tool has applied last.
+"""
 
 import copy
 from typing import NamedTuple
@@ -20,121 +26,133 @@ from kschedx.replay.apiserver.named import Named
 
 
 class Known(NamedTuple):
-    """An object with the fields that are known."""
+    """An object as plain JSON values, with as many of its fields as are known."""
 
     document: Value
     is_whole: bool = True
-    """Whether these include the fields that scheduling does not read."""
+    """Whether `document` has all fields, and not only those that affect scheduling."""
 
 
 class KnownObjects:
-    """What the input shows of each object, and what the requests have made of it since."""
+    """The objects of the snapshot `first`, with the changes of all simulated requests since."""
 
     def __init__(self, first: Snapshot, release: Release) -> None:
         self._first = first
         self._release = release
         self._written: dict[ObjectName, Known | None] = {}
-        """None stands for a deleted object."""
-        self._told: dict[ObjectName, Value] = {}
-        self._applied: dict[ObjectName, dict[str, Value]] = {}
+        """The objects that requests have written. None stands for a deleted object."""
+        self._learned: dict[ObjectName, Value] = {}
+        """The objects that were passed to `learn`. They take precedence over the snapshot."""
+        self._last_manifests: dict[ObjectName, dict[str, Value]] = {}
         """For each object that was applied or created, the last manifest of each manager."""
 
     def copy(self) -> "KnownObjects":
+        """Return a copy that later writes do not share with this instance."""
         other = copy.copy(self)
-        other._written, other._applied = dict(self._written), dict(self._applied)
+        other._written = dict(self._written)
+        other._last_manifests = dict(self._last_manifests)
         return other
 
     def learn(self, named: Named) -> None:
-        """Take the manifest for the object as the cluster had it before all requests."""
-        self._told[named.address] = dict(named.manifest or {})
+        """Record `named.manifest` as the object that the cluster had before all requests."""
+        self._learned[named.address] = dict(named.manifest or {})
 
     def was_written(self, name: ObjectName) -> bool:
+        """Return whether a simulated request has written or deleted the object."""
         return name in self._written
 
     def store(self, name: ObjectName, known: Known) -> None:
         self._written[name] = known
 
     def remember(self, name: ObjectName, tool: DeployTool | None, manifest: Value) -> None:
-        self._applied[name] = {
-            **self._applied.get(name, {}),
+        """Record `manifest` as the one that `tool` has applied last for an object."""
+        self._last_manifests[name] = {
+            **self._last_manifests.get(name, {}),
             tool.manager if tool else "": manifest,
         }
 
     def forget(self, name: ObjectName) -> None:
-        """Note that nothing is known of an object any more, as after its deletion.
+        """Record that an object is deleted, or that nothing is known of it any more.
 
-        An empty name stands for all of the kind. A namespace takes along all that is in it.
+        If `name.name` is empty, this applies to all objects of the kind. For a namespace, it also
+        applies to all objects in that namespace.
         """
-        gone = [name]
-        is_namespace = name.kind == Namespace.kind_name
-        if is_namespace or not name.name:
-            gone += (
-                each
-                for each in self._names
-                if (each.namespace == name.name if is_namespace else each.kind == name.kind)
-            )
-        for each in gone:
-            self._written[each], self._applied[each] = None, {}
+        names = [name]
+        if name.kind == Namespace.kind_name:
+            names += (other for other in self._names if other.namespace == name.name)
+        elif not name.name:
+            names += (other for other in self._names if other.kind == name.kind)
+        for forgotten in names:
+            self._written[forgotten] = None
+            self._last_manifests[forgotten] = {}
 
     @property
     def _names(self) -> set[ObjectName]:
-        read = (ObjectName(*key) for key in self._first.unread_objects)
-        return {*self._written, *self._told, *read}
+        """The objects that were written or learned, and those in the input that have no type."""
+        untyped = (ObjectName(*key) for key in self._first.unread_objects)
+        return {*self._written, *self._learned, *untyped}
 
     def names_of(self, kind: str) -> list[ObjectName]:
-        """Return the objects of a kind without a type that the input or a request has shown."""
+        """Return the names of the known objects of a kind that snapshots do not hold."""
         return sorted(name for name in self._names if name.kind == kind)
 
     def of_unread(self, name: ObjectName) -> Known | None:
         """Return an object of a kind that snapshots do not hold; None if it is not known."""
         if name in self._written:
             return self._written[name]
-        document = self._told.get(name) or self._first.unread_object(*name.parts)
+        document = self._learned.get(name) or self._first.unread_object(*name.parts)
         return None if document is None else Known(document)
 
     def of_item(self, item: Object) -> Known:
-        """Return an object of a snapshot in the version that kubectl prefers."""
+        """Return a typed object as plain values, in the API version that kubectl prefers."""
         kind = BY_TYPE[type(item)]
         name = ObjectName.of(item)
-        head = {"apiVersion": kind.api_version, "kind": kind.kind}
+        type_meta = {"apiVersion": kind.api_version, "kind": kind.kind}
         known = self._written.get(name)
         if name not in self._written:
-            original = self._told.get(name) or self._first.original(item)
-            known = None if original is None else Known(head | original)
-        if known is not None and isinstance(item, APPLIED):
-            return known if kind.custom else Known(known.document | head, known.is_whole)
-        if known is not None and (kind.custom or known.document["apiVersion"] == kind.api_version):
-            return self._as_it_is_now(known, item) or self.in_part(item)
+            original = self._learned.get(name) or self._first.original(item)
+            known = None if original is None else Known(type_meta | original)
+        if known is None:
+            return self.in_part(item)
+        if isinstance(item, APPLIED):
+            # All versions of a built-in workload are taken to have the same fields.
+            return known if kind.custom else Known(known.document | type_meta, known.is_whole)
+        if kind.custom or known.document["apiVersion"] == kind.api_version:
+            return self._with_later_changes(known, item) or self.in_part(item)
         return self.in_part(item)
 
     def in_part(self, item: Object) -> Known:
-        """Return an object with only the fields of its type, which all its versions have."""
+        """Return a typed object as plain values, with only the fields that its type has."""
         kind = BY_TYPE[type(item)]
-        head = {"apiVersion": kind.api_version, "kind": kind.kind}
-        return Known(head | as_document(item), is_whole=False)
+        type_meta = {"apiVersion": kind.api_version, "kind": kind.kind}
+        return Known(type_meta | as_document(item), is_whole=False)
 
-    def _as_it_is_now(self, known: Known, item: Object) -> Known | None:
-        """Add what controllers or fixes have changed since, such as the volume of a claim."""
+    def _with_later_changes(self, known: Known, item: Object) -> Known | None:
+        """Bring a known document up to date with the typed `item`; None if that is not possible.
+
+        Simulated controllers and fixes change only the typed object, as when they bind a claim.
+        """
         try:
-            then = as_typed(known.document, type(item), self._release)
+            earlier_item = as_typed(known.document, type(item), self._release)
         except WrongTypeError:
             return None
-        document = patched(known.document, operations(as_document(then), as_document(item)))
+        document = patched(known.document, operations(as_document(earlier_item), as_document(item)))
         return None if document is None else Known(document, known.is_whole)
 
     def owners(self, name: ObjectName, item: Object | None, known: Known) -> FieldOwners:
-        """Return who has applied an object, and which of its fields."""
+        """Return which tool has applied an object, and who owns which of its fields."""
         item = item or metadata_of(known.document)
         owners = owners_in(item, known.document if known.is_whole else None)
-        if name in self._applied and owners.own is not None:  # the last manifest says more
+        if name in self._last_manifests and owners.own is not None:
+            # After a simulated apply, its manifest shows the tool's fields, and `own` is outdated.
             return replace(owners, own={}, with_defaults=False)
         return owners
 
     def last_manifest(
         self, name: ObjectName, known: Known, tool: DeployTool | None, owners: FieldOwners
     ) -> Value | None:
-        """Return what a tool has applied last; None if that is not known."""
-        if applied := self._applied.get(name, {}).get(tool.manager if tool else ""):
+        """Return the manifest that a tool has applied last for an object; None if it is unknown."""
+        if applied := self._last_manifests.get(name, {}).get(tool.manager if tool else ""):
             return applied
         is_client_side = owners.server_side is False and not owners.deploy_tool.keeps_releases
         if tool is KUBECTL or (tool is None and is_client_side):

@@ -1,5 +1,9 @@
 """The validation of `matchLabelKeys` and `mismatchLabelKeys`, which depends on feature gates.
 
+These fields are in a "term": a topology spread constraint, or a term of pod affinity. The API
+server refuses a key that the term's `labelSelector` has too. Where the server merges the keys into
+the selector of each new pod, it accepts such a workload, and then refuses its pods.
+
 Upstream: pkg/apis/core/validation/validation.go, ValidateMatchLabelKeysAndMismatchLabelKeys and
 ValidateMatchLabelKeysInTopologySpread (v1.34.3).
 Differences: the format of a key is not checked, nor a label that only a controller adds.
@@ -20,7 +24,8 @@ from kschedx.replay.apiserver.rules import Steps, values_at
 
 _MATCH: Final = "matchLabelKeys"
 _MISMATCH: Final = "mismatchLabelKeys"
-_TEMPLATES: Final = {"Pod": "", "CronJob": "spec.jobTemplate.spec.template."}
+_TEMPLATE_PREFIXES: Final = {"Pod": "", "CronJob": "spec.jobTemplate.spec.template."}
+"""The path to the pod's metadata and spec, for the kinds in which it is not "spec.template."."""
 _AFFINITY_TERMS: Final = tuple(
     f"affinity.{side}.{term}"
     for side in ("podAffinity", "podAntiAffinity")
@@ -37,36 +42,40 @@ def invalid_label_keys(proposal: Proposal, release: Release) -> list[InvalidFiel
     new = proposal.new
     if new is None or BY_TYPE[type(new)].custom or is_older(release.instead_of, OLDEST):
         return []
-    if isinstance(new, Pod) and old is not None:  # its selectors have the keys already
+    if isinstance(new, Pod) and old is not None:  # The server has merged its keys already.
         return []
-    found = list(_of_object(proposal.after, release))
-    known = list(_of_object(proposal.before or {}, release))
+    problems = list(_invalid_keys_in_object(proposal.after, release))
+    # A problem that the stored object has too is not reported, unless it affects new pods and the
+    # changed template makes the workload create some.
+    old_problems = list(_invalid_keys_in_object(proposal.before or {}, release))
     if old is not None and templates_of(old) != templates_of(new):
-        known = [each for each in known if each.fault is not ValidationFault.OF_PODS]
-    return [each for each in found if each not in known]
+        old_problems = [each for each in old_problems if each.fault is not ValidationFault.OF_PODS]
+    return [problem for problem in problems if problem not in old_problems]
 
 
-def _of_object(document: Value, release: Release) -> Iterator[InvalidField]:
-    template = _TEMPLATES.get(str(document.get("kind")), "spec.template.")
-    labels = value_at(document, f"{template}metadata.labels") or {}
+def _invalid_keys_in_object(document: Value, release: Release) -> Iterator[InvalidField]:
+    prefix = _TEMPLATE_PREFIXES.get(str(document.get("kind")), "spec.template.")
+    is_template = bool(prefix)
+    pod_labels = value_at(document, f"{prefix}metadata.labels") or {}
     for path, is_merged in _validated_terms(release):
-        for steps, term in values_at(document, f"{template}spec.{path}"):
+        # The server merges only when it creates a pod, so it accepts the workload itself.
+        fault = ValidationFault.OF_PODS if is_merged and is_template else ValidationFault.VALUE
+        for steps, term in values_at(document, f"{prefix}spec.{path}"):
             if not term:
                 continue
-            yield from _of_term(term, steps)
-            for number, key in enumerate(term.get(_MATCH) or ()):
-                # Where the server merges, it refuses a key only once a selector has it twice.
-                if key in _selected_keys(term) and (key in labels or not is_merged):
-                    fault = (
-                        ValidationFault.OF_PODS if is_merged and template else ValidationFault.VALUE
-                    )
-                    yield _invalid((*steps, _MATCH, number), "is also in labelSelector", fault)
+            yield from _invalid_keys_in_term(term, steps)
+            for index, key in enumerate(term.get(_MATCH) or ()):
+                # Where the server merges, it refuses a key only once the selector has it twice.
+                # That needs a label with this key on the pod.
+                if key in _selected_keys(term) and (key in pod_labels or not is_merged):
+                    yield _invalid((*steps, _MATCH, index), "is also in labelSelector", fault)
 
 
 def _validated_terms(release: Release) -> Iterator[tuple[str, bool]]:
     """Yield the paths of terms, and whether the server merges their keys into a pod's selector.
 
-    With a gate off, the server drops the keys. An unknown release may be the oldest.
+    If a feature gate is off, the server drops the keys without validating them. Affinity terms are
+    skipped if the release is only assumed, because the oldest release has their gate off.
     """
     if release.enabled("MatchLabelKeysInPodTopologySpread"):
         is_merged = release.enabled("MatchLabelKeysInPodTopologySpreadSelectorMerge")
@@ -75,16 +84,18 @@ def _validated_terms(release: Release) -> Iterator[tuple[str, bool]]:
         yield from ((path, True) for path in _AFFINITY_TERMS)
 
 
-def _of_term(term: Value, steps: Steps) -> Iterator[InvalidField]:
+def _invalid_keys_in_term(term: Value, steps: Steps) -> Iterator[InvalidField]:
+    """Yield the refusals of keys without a labelSelector, and of keys that are in both lists."""
     for name in (_MATCH, _MISMATCH):
         if term.get(name) and term.get("labelSelector") is None:
             yield _invalid((*steps, name), "is not allowed unless labelSelector is set")
-    for number, key in enumerate(term.get(_MATCH) or ()):
+    for index, key in enumerate(term.get(_MATCH) or ()):
         if key in (term.get(_MISMATCH) or ()):
-            yield _invalid((*steps, _MATCH, number), f"is also in {_MISMATCH}")
+            yield _invalid((*steps, _MATCH, index), f"is also in {_MISMATCH}")
 
 
 def _selected_keys(term: Value) -> list[str]:
+    """Return the label keys that a term's labelSelector uses."""
     keys = (key for _, key in values_at(term, "labelSelector.matchExpressions.*.key"))
     return [*(value_at(term, "labelSelector.matchLabels") or ()), *keys]
 

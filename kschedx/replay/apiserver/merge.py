@@ -1,5 +1,12 @@
 """Merging of a manifest into a stored object, and removal of the fields that it has dropped.
 
+These are the two halves of `kubectl apply`, on plain JSON values. A client-side and a server-side
+apply differ in details, such as the meaning of null and the order of list items. Throughout, `new`
+is a value of the manifest, and `live` is the stored value at the same place.
+
+`Fields` is a set of field paths in the format of managedFields. In its keys, "f:NAME" is a field
+and "k:..." is a list item.
+
 Upstream: apimachinery pkg/util/strategicpatch/patch.go, CreateThreeWayMergePatch (v0.35.4);
 structured-merge-diff merge/update.go (v6).
 Differences: `$patch` and other directives in a manifest are ignored. A server-side apply removes a
@@ -7,7 +14,7 @@ field if the manifest now has {} for it; here it stays, empty. The lists of a cu
 replaced, although its definition may let a server-side apply merge them.
 """
 
-from collections import Counter
+from collections import Counter, deque
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, Final
 
@@ -22,7 +29,9 @@ from kschedx.model.snapshot.admission.field_sets import (
 )
 
 _EMPTY_VALUES: Final = {"{}string": "", "{}quantity": "0"}
+"""What a server-side apply stores for a null, in a map of strings and in a map of quantities."""
 _KEEPS_ONLY_STATED: Final = frozenset({"retainKeys", "replace"})
+"""The patch strategies with which a client-side apply drops the keys that the manifest lacks."""
 
 
 def merge_manifest(new: Any, live: Any, schema: Schema, *, client_side: bool) -> Any:
@@ -31,24 +40,28 @@ def merge_manifest(new: Any, live: Any, schema: Schema, *, client_side: bool) ->
     A null in `new` removes the field. A server-side apply has two exceptions. It ignores the null
     if the field is a map or list that is merged item by item. In a map, it stores an empty value.
     """
-    if new is None and not client_side and _has_parts(live, schema):
+    if new is None and not client_side and _is_merged_by_parts(live, schema):
         return live
     if isinstance(new, dict):
         stored = live if isinstance(live, dict) else {}
         if not client_side and (empty := _EMPTY_VALUES.get(schema.type)) is not None:
-            new = {key: empty if part is None else part for key, part in new.items()}
-        parts = {
-            key: merge_manifest(part, stored.get(key), schema.of(key), client_side=client_side)
-            for key, part in new.items()
+            new = {key: empty if value is None else value for key, value in new.items()}
+        merged = {
+            key: merge_manifest(value, stored.get(key), schema.of(key), client_side=client_side)
+            for key, value in new.items()
         }
-        if schema.options.isdisjoint(_KEEPS_ONLY_STATED if client_side else ("atomic",)):
-            parts = {**stored, **parts}
-        return {key: part for key, part in parts.items() if part is not None}
+        keeps_stored_keys = schema.options.isdisjoint(
+            _KEEPS_ONLY_STATED if client_side else ("atomic",)
+        )
+        if keeps_stored_keys:
+            merged = {**stored, **merged}
+        return {key: value for key, value in merged.items() if value is not None}
     if not (isinstance(new, list) and isinstance(live, list)):
         return without_idle_nulls(new, None, schema) if client_side else new
     if schema.merges_items(client_side=client_side):
-        return _list(new, live, schema, client_side=client_side)
-    return _with_others(new, live) if "merge" in schema.options else new
+        return _merge_keyed_list(new, live, schema, client_side=client_side)
+    # A list without merge keys is replaced, unless it is merged as a set, like `finalizers`.
+    return _merge_as_set(new, live) if "merge" in schema.options else new
 
 
 def without_idle_nulls(new: Any, live: Any, schema: Schema) -> Any:
@@ -60,76 +73,112 @@ def without_idle_nulls(new: Any, live: Any, schema: Schema) -> Any:
     if isinstance(new, dict):
         stored = live if isinstance(live, dict) else {}
         return {
-            key: without_idle_nulls(part, stored.get(key), schema.of(key))
-            for key, part in new.items()
-            if part is not None or key in stored
+            key: without_idle_nulls(value, stored.get(key), schema.of(key))
+            for key, value in new.items()
+            if value is not None or key in stored
         }
     if not isinstance(new, list):
         return new
     if not isinstance(live, list):
         return [without_idle_nulls(item, None, schema.item) for item in new]
-    items = by_merge_key(live, schema) if schema.merges_items(client_side=True) else {}
+    stored_items = by_merge_key(live, schema) if schema.merges_items(client_side=True) else {}
     return [
-        without_idle_nulls(item, items[key], schema.item) if key in items else item
+        without_idle_nulls(item, stored_items[key], schema.item) if key in stored_items else item
         for key, item in by_merge_key(new, schema).items()
     ]
 
 
 def merge_strategic(patch: Any, live: Any, schema: Schema) -> Any:
-    """Merge a strategic merge patch that has no directives. Unlike an apply, it keeps all keys."""
+    """Merge a strategic merge patch that has no directives, such as `$patch`, into `live`.
+
+    Unlike an apply, this ignores the strategy retainKeys, and keeps the keys that the patch lacks.
+    """
     if isinstance(patch, dict):
         stored = live if isinstance(live, dict) and "replace" not in schema.options else {}
-        parts = {key: merge_strategic(patch[key], stored.get(key), schema.of(key)) for key in patch}
-        return {key: part for key, part in {**stored, **parts}.items() if part is not None}
+        merged = {
+            key: merge_strategic(value, stored.get(key), schema.of(key))
+            for key, value in patch.items()
+        }
+        return {key: value for key, value in {**stored, **merged}.items() if value is not None}
     if not (isinstance(patch, list) and isinstance(live, list) and "merge" in schema.options):
         return patch
     if not schema.keys:
-        return _with_others(patch, live)
-    by_key = by_merge_key(live, schema)
-    items = by_merge_key(patch, schema).items()
-    merged = {key: merge_strategic(item, by_key.get(key), schema.item) for key, item in items}
-    in_place = [merged.get(key, item) for key, item in by_key.items()]
-    return _list(list(merged.values()), in_place, schema, client_side=True)
+        return _merge_as_set(patch, live)
+    stored_items = by_merge_key(live, schema)
+    patched_items = {
+        key: merge_strategic(item, stored_items.get(key), schema.item)
+        for key, item in by_merge_key(patch, schema).items()
+    }
+    # The items are merged already. The last step only puts them in the order of an apply.
+    patched_live = [patched_items.get(key, item) for key, item in stored_items.items()]
+    return _merge_keyed_list(list(patched_items.values()), patched_live, schema, client_side=True)
 
 
-def _with_others(new: list[Any], live: list[Any]) -> list[Any]:
+def _merge_as_set(new: list[Any], live: list[Any]) -> list[Any]:
     return [*new, *(item for item in live if item not in new)]
 
 
-def _has_parts(value: Any, schema: Schema) -> bool:
+def _is_merged_by_parts(value: Any, schema: Schema) -> bool:
     """Return whether a server-side apply merges this value instead of replacing it."""
     return bool(schema.keys) or (isinstance(value, dict) and "atomic" not in schema.options)
 
 
-def _list(new: Sequence[Any], live: Sequence[Any], schema: Schema, *, client_side: bool) -> Any:
+def _merge_keyed_list(
+    new: Sequence[Any], live: Sequence[Any], schema: Schema, *, client_side: bool
+) -> Any:
+    """Merge two lists whose items are identified by merge keys, such as a container's name."""
     stored = by_merge_key(live, schema)
-    stated: dict[tuple[str, ...], Any] = {}
-    for numbered, item in by_merge_key(new, schema).items():
-        # A patch cannot add a second item with the same key: the server merges the two.
-        key = (*numbered[:-1], "1") if client_side and numbered not in stored else numbered
-        before = stated.get(key, stored.get(key))
-        if client_side and before is None:
-            stated[key] = item  # with its nulls
+    merged: dict[tuple[str, ...], Any] = {}
+    for numbered_key, item in by_merge_key(new, schema).items():
+        key = numbered_key
+        if client_side and numbered_key not in stored:
+            # A patch cannot add a second item with the same key: it is merged into the first.
+            key = (*numbered_key[:-1], "1")
+        existing = merged.get(key, stored.get(key))
+        if client_side and existing is None:
+            merged[key] = item  # A new item is stored as it is written, even with its nulls.
         else:
-            stated[key] = merge_manifest(item, before, schema.item, client_side=client_side)
-    if client_side and list(stated.values()) != live:
-        # kubectl puts items whose first key is the same next to each other, such as two ports 53.
-        first = {key[0]: number for number, key in reversed(list(enumerate(stated)))}
-        stated = dict(sorted(stated.items(), key=lambda item: first[item[0][0]]))
-    others = [key for key in stored if key not in stated]
-    place = {key: number for number, key in enumerate(stored)}
+            merged[key] = merge_manifest(item, existing, schema.item, client_side=client_side)
+    if client_side and list(merged.values()) != live:
+        merged = _group_by_first_key(merged)
+    return _with_unmentioned_items(merged, stored)
+
+
+def _group_by_first_key(items: dict[tuple[str, ...], Any]) -> dict[tuple[str, ...], Any]:
+    """Move the items with the same first merge key next to each other, as kubectl does.
+
+    An example are the two ports 53 for TCP and UDP.
+    """
+    first_position: dict[str, int] = {}
+    for position, key in enumerate(items):
+        first_position.setdefault(key[0], position)
+    ordered_keys = sorted(items, key=lambda item_key: first_position[item_key[0]])
+    return {key: items[key] for key in ordered_keys}
+
+
+def _with_unmentioned_items(
+    merged: dict[tuple[str, ...], Any], stored: dict[tuple[str, ...], Any]
+) -> list[Any]:
+    """Return the `merged` items in their order, with the other `stored` items in between.
+
+    A stored item that the manifest does not mention goes before the first merged item that it
+    preceded in the stored list, or else at the end.
+    """
+    unmentioned = deque(key for key in stored if key not in merged)
+    stored_position = {key: position for position, key in enumerate(stored)}
     items = []
-    done = 0
-    for key, item in stated.items():
-        while done < len(others) and place[others[done]] < place.get(key, -1):
-            items.append(stored[others[done]])
-            done += 1
+    for key, item in merged.items():
+        while unmentioned and stored_position[unmentioned[0]] < stored_position.get(key, -1):
+            items.append(stored[unmentioned.popleft()])
         items.append(item)
-    return [*items, *(stored[key] for key in others[done:])]
+    return [*items, *(stored[key] for key in unmentioned)]
 
 
 def by_merge_key(items: Iterable[Any], schema: Schema) -> dict[tuple[str, ...], Any]:
-    """Index list items by their merge key. Duplicate keys are numbered in order."""
+    """Index list items by the values of their merge keys, such as a container's name.
+
+    Each key ends with a counter that tells duplicates apart: ("app", "1"), then ("app", "2").
+    """
     seen: Counter[tuple[str, ...]] = Counter()
     keyed = {}
     for item in items:
@@ -148,25 +197,30 @@ def remove_dropped_fields(
     manager also owns it (`others`). A map that `new` sets to null loses only the keys in `owned`.
     """
     kept = []
-    for key, part, stated in paired_parts(owned, live, new):
-        also = others.get(key)
-        inner = _schema_of_part(schema, key)
-        # An item of a list stays if others own the item itself, and not only fields in it.
-        stays = also is not None and (ITSELF in also or not key.startswith("k:"))
+    for key, live_part, new_part in paired_parts(owned, live, new):
         if key not in owned:
-            kept.append((key, part))
-        elif stated is not None or stays:
-            kept.append((key, remove_dropped_fields(part, owned[key], also or {}, stated, inner)))
-        elif isinstance(new, dict) and key[2:] in new and _has_parts(part, inner):
-            left = remove_dropped_fields(part, owned[key], also or {}, None, inner)
-            if left:
-                kept.append((key, left))
+            kept.append((key, live_part))
+            continue
+        part_schema = _schema_of_part(schema, key)
+        shared = others.get(key)
+        # An item of a list stays if others own the item itself, and not only fields in it.
+        is_shared = shared is not None and (ITSELF in shared or not key.startswith("k:"))
+        if new_part is not None or is_shared:
+            rest = remove_dropped_fields(live_part, owned[key], shared or {}, new_part, part_schema)
+            kept.append((key, rest))
+            continue
+        is_explicit_null = isinstance(new, dict) and key[2:] in new
+        if is_explicit_null and _is_merged_by_parts(live_part, part_schema):
+            rest = remove_dropped_fields(live_part, owned[key], shared or {}, None, part_schema)
+            if rest:
+                kept.append((key, rest))
     if isinstance(live, dict):
         return {key.removeprefix("f:"): part for key, part in kept}
     return [part for _, part in kept] if isinstance(live, list) else live
 
 
 def _schema_of_part(schema: Schema, key: str) -> Schema:
+    """Return the schema of the field or the list item that a key of managedFields names."""
     return schema.of(key[2:]) if key.startswith("f:") else schema.item
 
 
@@ -177,11 +231,11 @@ def with_keys_of_maps(fields: Fields, live: Any, schema: Schema) -> Fields:
     """
     expanded = dict(fields)
     for key, part, _ in paired_parts(fields, live):
-        inner = _schema_of_part(schema, key)
-        if key in fields and "atomic" in inner.options:
-            expanded[key] = fields_of(part, inner)
+        part_schema = _schema_of_part(schema, key)
+        if key in fields and "atomic" in part_schema.options:
+            expanded[key] = fields_of(part, part_schema)
         elif key in fields:
-            expanded[key] = with_keys_of_maps(fields[key], part, inner)
+            expanded[key] = with_keys_of_maps(fields[key], part, part_schema)
     return expanded
 
 
@@ -192,21 +246,23 @@ def overwritten_fields(
 
     `live` holds the stored values, and `new` holds the values in the manifest.
     """
-    for key, part, stated in paired_parts(fields, live, new):
+    for key, live_part, new_part in paired_parts(fields, live, new):
         name = key.removeprefix("f:")
-        inner = _schema_of_part(schema, key)
-        is_stated = isinstance(new, dict) and name in new
-        if key not in fields or (stated is None and not is_stated):
+        is_in_manifest = new_part is not None or (isinstance(new, dict) and name in new)
+        if key not in fields or not is_in_manifest:
             continue
-        below = path if name == key else (*path, name)
-        if _has_parts(part, inner) or (isinstance(part, list) and fields[key]):
-            yield from overwritten_fields(fields[key], part, stated, inner, below)
-        elif differs(part, stated):
-            yield ".".join(below)
+        part_schema = _schema_of_part(schema, key)
+        is_list_item = name == key
+        part_path = path if is_list_item else (*path, name)
+        has_owned_items = isinstance(live_part, list) and fields[key]
+        if _is_merged_by_parts(live_part, part_schema) or has_owned_items:
+            yield from overwritten_fields(fields[key], live_part, new_part, part_schema, part_path)
+        elif differs(live_part, new_part):
+            yield ".".join(part_path)
 
 
 def differs(live: Any, new: Any) -> bool:
     """Return whether two values differ. Quantities are compared by their amount."""
-    if all(isinstance(each, str | int | float) and is_quantity(each) for each in (live, new)):
+    if all(isinstance(value, str | int | float) and is_quantity(value) for value in (live, new)):
         return to_nano(live) != to_nano(new)
     return bool(live != new)

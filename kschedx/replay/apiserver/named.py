@@ -1,4 +1,9 @@
-"""Named: an object that a request is about, of a kind that snapshots hold or of any other."""
+"""`Named`: the object that a request to the simulated API server is about.
+
+A command such as `kubectl delete deploy/web` or `kubectl apply -f web.yaml` can name an object of
+any kind. A snapshot of the cluster holds only the kinds that kschedx has a Python type for, each
+described by a `Kind`. Every other kind, such as Ingress, is an `OtherKind`.
+"""
 
 from collections.abc import Mapping
 from typing import Any, NamedTuple, Self
@@ -14,10 +19,10 @@ from kschedx.model.snapshot.other_objects import is_custom, name_of_kind
 
 
 class OtherKind(Record):
-    """A kind that no snapshot holds."""
+    """A kind whose objects snapshots do not hold, because kschedx has no type for it."""
 
     name: str
-    """For a custom kind, this ends with its group."""
+    """The kind's name. For a custom kind, it is followed by a dot and the API group."""
     is_custom: bool
 
     @property
@@ -28,12 +33,12 @@ class OtherKind(Record):
 
     @property
     def namespaced(self) -> bool:
-        """Whether its objects have a namespace. A custom kind is taken to have one."""
+        """Whether the kind's objects have a namespace. That is assumed for a custom kind."""
         return is_namespaced(self.name)
 
 
 def kind_in(api_version: str, kind: str) -> Kind | OtherKind:
-    """Return the kind that a manifest states."""
+    """Return the kind for the `apiVersion` and `kind` of a manifest."""
     other = OtherKind(name_of_kind(api_version, kind), is_custom(api_version))
     return kind_of(api_version, kind) or other
 
@@ -44,17 +49,19 @@ class ManifestFile(NamedTuple):
     name: str
     text: str
     line: int = 0
-    """The line on which its document begins."""
+    """The line on which the manifest's YAML document begins."""
 
 
 class Named(Record):
-    """One object that a command names, or all of a kind that its selectors match."""
+    """One object that a command names, or all objects of a kind that its selectors match."""
 
     kind: Kind | OtherKind
     name: str = ""
+    """The object's name; empty if the command is about several objects of the kind."""
     namespace: str = ""
-    """The namespace that its manifest states."""
+    """The object's namespace. It is empty if the manifest states none and no default is set yet."""
     manifest: Mapping[str, Any] | None = None
+    """The object's manifest; None if the command has only a name."""
     file: ManifestFile | None = None
 
     def __repr__(self) -> str:
@@ -66,14 +73,17 @@ class Named(Record):
         return cls(BY_TYPE[type(item)], item.name, item.namespace)
 
     def in_namespace(self, default: str) -> Self:
+        """Return a copy in the namespace `default`, unless a namespace is stated already."""
         return replace(self, namespace=self.namespace or default)
 
     @property
     def address(self) -> ObjectName:
+        """The object's kind, namespace and name. A cluster-scoped kind gets no namespace."""
         return ObjectName(self.kind.name, self.namespace if self.kind.namespaced else "", self.name)
 
     @property
     def group(self) -> str:
+        """The API group of the object's kind; empty for the core group."""
         kind = self.kind
         if isinstance(kind, Kind):
             return kind.groups[0]
@@ -81,7 +91,7 @@ class Named(Record):
 
     @property
     def schema(self) -> Schema:
-        """The schema of the version that kubectl prefers."""
+        """The schema of the object's kind, in the API version that kubectl prefers."""
         kind = self.kind
         if isinstance(kind, Kind):
             return schema_of(kind.api_version, kind.kind)
@@ -89,7 +99,10 @@ class Named(Record):
 
     @property
     def type(self) -> type[Object] | None:
-        """The type in which a snapshot holds the object; None if it holds no such object."""
+        """The Python type in which a snapshot holds the object; None if snapshots omit it."""
         kind = self.kind
-        is_held = isinstance(kind, Kind) and (not kind.only or self.name in kind.only)
-        return kind.type if isinstance(kind, Kind) and is_held else None
+        if not isinstance(kind, Kind):
+            return None
+        # Of some kinds, such as ConfigMap, snapshots hold only the objects with certain names.
+        is_in_snapshots = not kind.only or self.name in kind.only
+        return kind.type if is_in_snapshots else None

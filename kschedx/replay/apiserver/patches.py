@@ -1,5 +1,9 @@
 """The three types of `kubectl patch`, applied to an object as plain values.
 
+The types are the merge patch, the strategic merge patch and the JSON patch. Throughout, `live` is
+the stored object or a part of it. A "directive" is a key such as `$patch: delete` in a strategic
+merge patch.
+
 Upstream: apimachinery pkg/util/strategicpatch/patch.go (v0.35.4); gopkg.in/evanphx/json-patch.v4.
 Differences: `$setElementOrder` is ignored.
 """
@@ -25,7 +29,7 @@ class PatchError(ValueError):
     def __init__(self, problem: str, pointer: str = "") -> None:
         super().__init__(problem)
         self.pointer = pointer
-        """The path of a JSON patch that is missing or has another value."""
+        """For a JSON patch, the path that is missing or whose test has failed; else empty."""
 
 
 def merge_patched(live: Any, patch: Any) -> Any:
@@ -33,8 +37,8 @@ def merge_patched(live: Any, patch: Any) -> Any:
     if not isinstance(patch, dict):
         return patch
     stored = live if isinstance(live, dict) else {}
-    parts = {key: merge_patched(stored.get(key), part) for key, part in patch.items()}
-    return {key: part for key, part in {**stored, **parts}.items() if part is not None}
+    merged = {key: merge_patched(stored.get(key), value) for key, value in patch.items()}
+    return {key: value for key, value in {**stored, **merged}.items() if value is not None}
 
 
 def strategically_patched(live: Any, patch: Any, schema: Schema) -> Any:
@@ -46,18 +50,23 @@ def strategically_patched(live: Any, patch: Any, schema: Schema) -> Any:
 
 
 def _follow_directives(live: dict[str, Any], patch: dict[str, Any], schema: Schema) -> None:
-    """Remove from `live` what the directives delete, and from `patch` the directives."""
-    _follow_own(live, patch)
-    for name, part in patch.items():
+    """Carry out a patch's directives at all levels, in place.
+
+    This removes from `live` what the directives delete, and removes the directives from `patch`.
+    """
+    _follow_top_level_directives(live, patch)
+    for name, patch_part in patch.items():
         stored = live.get(name)
-        inner = schema.of(name)
-        if isinstance(part, dict):
-            _follow_directives(stored if isinstance(stored, dict) else {}, part, inner)
-        elif isinstance(part, list) and inner.merges_items(client_side=True):
-            _follow_in_list(stored if isinstance(stored, list) else [], part, name, inner)
+        part_schema = schema.of(name)
+        if isinstance(patch_part, dict):
+            _follow_directives(stored if isinstance(stored, dict) else {}, patch_part, part_schema)
+        elif isinstance(patch_part, list) and part_schema.merges_items(client_side=True):
+            stored_items = stored if isinstance(stored, list) else []
+            _follow_directives_in_list(stored_items, patch_part, name, part_schema)
 
 
-def _follow_own(live: dict[str, Any], patch: dict[str, Any]) -> None:
+def _follow_top_level_directives(live: dict[str, Any], patch: dict[str, Any]) -> None:
+    """Carry out the directives that are keys of `patch` itself, and remove them from it."""
     directives = {key: patch.pop(key) for key in list(patch) if key.startswith(_DIRECTIVES)}
     if (action := directives.get(_DIRECTIVE)) is not None:
         if action not in ("delete", "replace"):
@@ -65,82 +74,97 @@ def _follow_own(live: dict[str, Any], patch: dict[str, Any]) -> None:
         live.clear()
         if action == "delete":
             patch.clear()
-    if isinstance(kept := directives.get(_RETAIN), list):
-        for key in [key for key in live if key not in kept]:
+    if isinstance(retained_keys := directives.get(_RETAIN), list):
+        for key in [key for key in live if key not in retained_keys]:
             del live[key]
-    for key, gone in directives.items():
+    # For example, "$deleteFromPrimitiveList/finalizers" has the values to delete from that list.
+    for key, deleted_values in directives.items():
         name = key.removeprefix(_DELETE_FROM)
-        if isinstance(gone, list) and isinstance(live.get(name), list):
-            live[name] = [item for item in live[name] if item not in gone]
+        if isinstance(deleted_values, list) and isinstance(live.get(name), list):
+            live[name] = [item for item in live[name] if item not in deleted_values]
 
 
-def _follow_in_list(live: list[Any], patch: list[Any], field: str, schema: Schema) -> None:
-    """Follow the directives in a list. A patch identifies an item by its first key alone."""
-    first, *others = schema.keys
+def _follow_directives_in_list(
+    live: list[Any], patch: list[Any], field: str, schema: Schema
+) -> None:
+    """Carry out the directives in a list that is merged by key. `field` is the list's name."""
+    # A patch identifies an item by its first merge key alone, such as a port by its number.
+    first_key, *other_keys = schema.keys
     if {_DIRECTIVE: "replace"} in patch:
         patch.remove({_DIRECTIVE: "replace"})
         live.clear()
     for item in list(patch):
-        if not isinstance(item, dict) or first not in item:
-            raise PatchError(f"an item of {field} lacks its {first}")
-        same = [each for each in live if isinstance(each, dict) and each.get(first) == item[first]]
+        if not isinstance(item, dict) or first_key not in item:
+            raise PatchError(f"an item of {field} lacks its {first_key}")
+        matches = [
+            live_item
+            for live_item in live
+            if isinstance(live_item, dict) and live_item.get(first_key) == item[first_key]
+        ]
         if item.get(_DIRECTIVE) == "delete":
             patch.remove(item)
-            live[:] = [each for each in live if each not in same]
+            live[:] = [live_item for live_item in live if live_item not in matches]
             continue
-        stored = same[0] if same else {}
+        stored = matches[0] if matches else {}
         _follow_directives(stored, item, schema.item)
-        for key in others:
+        # `merge_strategic` pairs items by all their keys, so make the other keys agree.
+        for key in other_keys:
             if (value := item.get(key, stored.get(key))) is not None:
                 item[key] = stored[key] = value
 
 
 def json_patched(live: Any, operations: Sequence[Any]) -> Any:
     """Apply a JSON patch (RFC 6902) as the API server does. Raises PatchError."""
-    for each in operations:
-        if not isinstance(each, dict) or each.get("op") not in _OPERATIONS:
+    for operation in operations:
+        if not isinstance(operation, dict) or operation.get("op") not in _OPERATIONS:
             raise PatchError(f"each operation needs an op, one of {', '.join(_OPERATIONS)}")
-        live = _operated(live, each)
+        live = _apply_operation(live, operation)
     return live
 
 
-def _operated(live: Any, operation: Mapping[str, Any]) -> Any:
-    kind = operation["op"]
+def _apply_operation(live: Any, operation: Mapping[str, Any]) -> Any:
+    """Return the object after one operation of a JSON patch. Raises PatchError."""
+    op = operation["op"]
     path = operation.get("path")
     value = operation.get("value")
     if not isinstance(path, str) or not path.startswith("/"):
         raise PatchError("each operation needs a path that begins with /")
-    if kind in ("copy", "move"):
+    if op in ("copy", "move"):
         source = str(operation.get("from"))
-        value = _at(live, source)
-        live = patched(live, [{"op": "remove", "path": source}]) if kind == "move" else live
-    above, _, last = path.rpartition("/")
-    parent = _at(live, above)
+        value = _resolve_pointer(live, source)
+        if op == "move":
+            live = patched(live, [{"op": "remove", "path": source}])
+    parent_path, _, last_key = path.rpartition("/")
+    parent = _resolve_pointer(live, parent_path)
     if not isinstance(parent, dict | list):
-        raise _missing(path)
-    if kind == "test":
-        found = parent.get(unescape_key(last)) if isinstance(parent, dict) else _at(live, path)
-        if found != value:
+        raise _missing_path_error(path)
+    if op == "test":
+        # A key that an object lacks counts as null. A list item has to exist.
+        key = unescape_key(last_key)
+        actual = parent.get(key) if isinstance(parent, dict) else _resolve_pointer(live, path)
+        if actual != value:
             raise PatchError(f"the test of {path} fails", path)
         return live
-    # In an object, the server also replaces a key that is not there.
-    adds = kind != "remove" and (kind != "replace" or isinstance(parent, dict))
-    if isinstance(parent, list) and not (adds and last in ("-", str(len(parent)))):
-        _at(live, path)
-    after = patched(live, [{"op": "add" if adds else kind, "path": path, "value": value}])
-    if after is None:
-        raise _missing(path)
-    return after
+    # In an object, the server also replaces a key that is not there, so that is like an "add".
+    adds = op != "remove" and (op != "replace" or isinstance(parent, dict))
+    appends = adds and last_key in ("-", str(len(parent)))
+    if isinstance(parent, list) and not appends:
+        _resolve_pointer(live, path)  # raises PatchError if the list has no such item
+    result = patched(live, [{"op": "add" if adds else op, "path": path, "value": value}])
+    if result is None:
+        raise _missing_path_error(path)
+    return result
 
 
-def _at(value: Any, pointer: str) -> Any:
+def _resolve_pointer(value: Any, pointer: str) -> Any:
+    """Return the part at a JSON pointer, such as "/spec/replicas". Raises PatchError."""
     for key in map(unescape_key, pointer.split("/")[1:]):
         try:
             value = value[int(key)] if isinstance(value, list) else value[key]
         except (LookupError, TypeError, ValueError):
-            raise _missing(pointer) from None
+            raise _missing_path_error(pointer) from None
     return value
 
 
-def _missing(pointer: str) -> PatchError:
+def _missing_path_error(pointer: str) -> PatchError:
     return PatchError(f"it has no {pointer}", pointer)

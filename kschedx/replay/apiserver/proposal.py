@@ -1,4 +1,10 @@
-"""Proposal: a new version of an object, in plain values and in its type."""
+"""`Proposal`: the new version of an object that a request asks for, before it is validated.
+
+The simulated API server first merges a manifest or an edit into the stored object. The result goes
+to validation as a `Proposal`, together with what is known of the previous version. Both versions
+come in two forms: `before` and `after` are plain JSON values, and `old` and `new` are typed
+objects, which have only the fields that kschedx reads.
+"""
 
 from typing import Self
 
@@ -27,25 +33,31 @@ from kschedx.replay.apiserver.write import schema_in
 
 
 class Proposal(Record, kw_only=True):
-    """A new version of an object, and what is known of the one before."""
+    """A new version of an object, and what is known of the previous version."""
 
     named: Named
     after: Value
+    """The object after the request."""
     before: Value | None = None
+    """The object before the request; None if it is new or if nothing is known of it."""
     old: Object | None = None
+    """The typed form of `before`; None if the object is new or snapshots do not hold its kind."""
     last: Value | None = None
     """The manifest that was applied last, if it is known."""
     is_stored: bool = True
-    """Whether `before` is what the cluster has. A manifest lacks what the cluster fills in."""
+    """Whether `before` is the cluster's object, and not just the last manifest in its place.
+
+    A manifest lacks the values that the cluster fills in.
+    """
     is_whole: bool = True
-    """Whether `before` also has the fields that scheduling does not read."""
+    """Whether `before` has all fields. A snapshot file has only those that affect scheduling."""
     knows_owners: bool = True
     """Whether it is known which fields the last apply has set."""
     method: Method = Method()
     new: Object | None = None
-    """`after` in its type; None if snapshots do not hold the kind. `typed` fills it in."""
+    """The typed form of `after`, which `typed` sets; None if snapshots do not hold the kind."""
     update: Update | None = None
-    """What changes in a stored workload."""
+    """What changes in the spec, if the object is an existing workload. `typed` sets this too."""
 
     def __repr__(self) -> str:
         """Show no value, which may be secret."""
@@ -53,27 +65,28 @@ class Proposal(Record, kw_only=True):
 
     @property
     def may_fill_in(self) -> bool:
-        """Whether the manifest may get other values in place of its variables."""
+        """Whether a pipeline may still replace variables in the manifest, such as ${TAG}."""
         return self.method.may_fill_in
 
     @property
     def manifest(self) -> Value | None:
-        """The manifest of the request; None for an edit."""
+        """The manifest of the request; None for an edit, such as `kubectl set image`."""
         return None if self.named.manifest is None else dict(self.named.manifest)
 
     @property
     def has_all_fields(self) -> bool:
-        """Whether a field that is absent from what is known is absent from the object.
+        """Whether a field that seems to be missing is really missing in the new version.
 
-        Of a partly known object only a manifest shows that, unless it is a part of a workload.
+        If the stored object is only partly known, a complete manifest still shows that.
         """
         if self.is_whole or self.manifest is None:
             return self.is_whole
+        # A workload's manifest without a selector is only a fragment, unless it is that of a Job.
         has_selector = value_at(self.manifest, "spec.selector") is not None
         return self.update is None or has_selector or runs_to_completion(self.update.item)
 
     def typed(self, cluster: Snapshot, release: Release) -> Self:
-        """Return the proposal with the new version in its type. Raises WrongTypeError."""
+        """Return a copy with `new` and `update` filled in. Raises WrongTypeError."""
         kind = self.named.type
         old = self.old
         update = None
@@ -83,44 +96,49 @@ class Proposal(Record, kw_only=True):
             new = with_unread_fields(as_typed(self.after, kind, release), self.after)
             return replace(self, new=new)
         if isinstance(old, APPLIED):
-            update = self._update(old, cluster, release)
+            update = self._workload_update(old, cluster, release)
             new = update.item
         else:
+            # A request does not change the status.
             status = {"status": old.status} if hasattr(old, "status") else {}
             new = replace(as_typed(self.after, kind, release), **status)
-        new = replace(new, metadata=replace(old.metadata, **self._metadata(old)))
+        new = replace(new, metadata=replace(old.metadata, **self._written_metadata(old)))
         updated = replace(self, update=update)
         return replace(updated, new=updated._with_unread_fields(new))
 
-    def _update(self, old: Object, cluster: Snapshot, release: Release) -> Update:
-        was, now, stated, last = (
-            None if each is None else each.get("spec") or {}
-            for each in (self.before, self.after, self.manifest, self.last)
-        )
-        if self.is_whole or stated is None:
-            return update_of(old, was or {}, now or {}, release)
-        return update_of_saved(old, now or {}, (last, stated), cluster, release)
+    def _workload_update(self, old: Object, cluster: Snapshot, release: Release) -> Update:
+        old_spec = _spec_of(self.before) or {}
+        new_spec = _spec_of(self.after) or {}
+        manifest_spec = _spec_of(self.manifest)
+        if self.is_whole or manifest_spec is None:
+            return update_of(old, old_spec, new_spec, release)
+        manifest_specs = _spec_of(self.last), manifest_spec
+        return update_of_saved(old, new_spec, manifest_specs, cluster, release)
 
-    def _metadata(self, old: Object) -> dict[str, object]:
-        stated = as_stated({"metadata": self.after.get("metadata") or {}}, Object).metadata
+    def _written_metadata(self, old: Object) -> dict[str, object]:
+        """Return the metadata that the request can change, by the field names of `ObjectMeta`."""
+        written = as_stated({"metadata": self.after.get("metadata") or {}}, Object).metadata
         annotations = {
             key: text
-            for source, is_kept in ((stated, False), (old.metadata, True))
-            for key, text in source.annotations.items()
-            if key.startswith(NOT_FROM_MANIFESTS) == is_kept
+            for key, text in written.annotations.items()
+            if not key.startswith(NOT_FROM_MANIFESTS)
         }
+        # The annotations that kschedx and kubectl have added are kept from the stored object.
+        for key, text in old.metadata.annotations.items():
+            if key.startswith(NOT_FROM_MANIFESTS):
+                annotations[key] = text
         return {
-            "labels": stated.labels,
+            "labels": written.labels,
             "annotations": annotations,
-            "finalizers": stated.finalizers,
-            "owner_references": stated.owner_references,
+            "finalizers": written.finalizers,
+            "owner_references": written.owner_references,
         }
 
     def _with_unread_fields(self, new: Object) -> Object:
-        """Give the object the annotations that stand for the fields which its type lacks."""
+        """Update the annotations that summarize the fields which the object's type lacks."""
         if self.is_whole:
-            is_same = template_in(new, self.before) == template_in(new, self.after)
-            return new if is_same else with_unread_fields(new, self.after)
+            has_same_template = template_in(new, self.before) == template_in(new, self.after)
+            return new if has_same_template else with_unread_fields(new, self.after)
         if self.manifest is not None:
             mounted = None if self.has_all_fields else volumes_in(new, self.before)
             return with_unread_fields(new, self.manifest, mounted)
@@ -129,31 +147,53 @@ class Proposal(Record, kw_only=True):
     @property
     def is_compared(self) -> bool:
         """Whether `changes` has every field that differs from the stored object."""
-        has_version = self.is_whole or self.last is not None or self.manifest is None
-        return self.before is not None and has_version
+        # For a partly known object, the last manifest shows the other fields. An edit changes only
+        # the fields that it sets.
+        can_compare = self.is_whole or self.last is not None or self.manifest is None
+        return self.before is not None and can_compare
 
     def changes(self) -> tuple[FieldChange, ...]:
-        """Return the fields that differ, or that may if the object is not compared."""
+        """Return the fields that the request changes.
+
+        If `is_compared` is false, these are the fields that may change, as far as that can be seen.
+        """
         schema = schema_in(self.after)
         manifest = self.manifest
-        stated = None
+        manifest_changes = None
         if self.last is not None and manifest is not None:
-            stated = differences(as_stored(self.last), as_stored(manifest), schema)
-        if self.is_whole or manifest is None or (stated is None and self.update is None):
-            found = differences(self.before, self.after, schema)
-            is_exact = stated is None or self.before is None
-            return tuple(each for each in found if is_exact or not _is_default(each, stated or ()))
+            manifest_changes = differences(as_stored(self.last), as_stored(manifest), schema)
+
+        if self.is_whole or manifest is None or (manifest_changes is None and self.update is None):
+            changes = differences(self.before, self.after, schema)
+            if manifest_changes is None or self.before is None:
+                return changes
+            return tuple(
+                change for change in changes if not _is_undone_by_server(change, manifest_changes)
+            )
+
+        # The stored object is only partly known. Compare the fields that a snapshot file has, and
+        # add the differences between the two manifests.
         assert self.old is not None
         assert self.new is not None
-        old, new = (as_document(apply_allow_list(each)) for each in (self.old, self.new))
-        by_path = {each.path: each for each in (*differences(old, new, schema), *(stated or ()))}
+        old = as_document(apply_allow_list(self.old))
+        new = as_document(apply_allow_list(self.new))
+        all_changes = *differences(old, new, schema), *(manifest_changes or ())
+        by_path = {change.path: change for change in all_changes}
         return tuple(by_path.values())
 
 
-def _is_default(change: FieldChange, stated: tuple[FieldChange, ...]) -> bool:
-    """Return whether the server would fill in a value again, or drop an empty one again.
+def _spec_of(document: Value | None) -> Value | None:
+    """Return a document's spec, which may be empty; None if there is no document."""
+    return None if document is None else document.get("spec") or {}
 
-    It has done so for the last manifest, which is the same in this place.
+
+def _is_undone_by_server(change: FieldChange, manifest_changes: tuple[FieldChange, ...]) -> bool:
+    """Return whether a change only removes a default, or adds an empty value that is not stored.
+
+    That is so if the last manifest was the same in this place, because the server has then filled
+    in the default or dropped the empty value before, and will do so again.
     """
-    is_empty = change.new is None or (change.old is None and not change.new)
-    return is_empty and not change.is_in_whole_item and not any(map(change.overlaps, stated))
+    is_removal_or_empty = change.new is None or (change.old is None and not change.new)
+    if not is_removal_or_empty or change.is_in_whole_item:
+        return False
+    return not any(map(change.overlaps, manifest_changes))

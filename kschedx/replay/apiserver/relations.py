@@ -1,4 +1,12 @@
-"""The rules of the API server that compare several fields of an object."""
+"""The validation rules of the API server that compare several fields of an object.
+
+An example is that each `volumeMount` must name a volume of the pod. Each public function takes a
+part of a manifest as plain JSON values, and yields the violations with paths relative to that part.
+`rule_table.py` attaches the functions to their types.
+
+A violation with `is_absence` depends on something that is missing, so it is ignored if the object
+is only partly known. A violation's third argument has the values that were judged.
+"""
 
 from collections.abc import Iterator
 from typing import Any, Final
@@ -13,8 +21,8 @@ _DEFAULT_GRACE_SECONDS: Final = 30
 _MAX_DATA_BYTES: Final = 1 << 20
 _MAX_ANNOTATION_BYTES: Final = 256 << 10
 _PROBES_AND_HOOKS: Final = ("lifecycle", "livenessProbe", "readinessProbe", "startupProbe")
-_APPARMOR: Final = "container.apparmor.security.beta.kubernetes.io/"
-_KEYS_OF_SECRETS: Final = {
+_APPARMOR_PREFIX: Final = "container.apparmor.security.beta.kubernetes.io/"
+_REQUIRED_KEYS_BY_SECRET_TYPE: Final = {
     "kubernetes.io/dockercfg": (".dockercfg",),
     "kubernetes.io/dockerconfigjson": (".dockerconfigjson",),
     "kubernetes.io/ssh-auth": ("ssh-privatekey",),
@@ -23,98 +31,110 @@ _KEYS_OF_SECRETS: Final = {
 
 
 def _items(value: Any, path: str) -> Iterator[tuple[int, Value]]:
-    return ((n, item) for n, item in enumerate(value_at(value, path) or ()) if item is not None)
+    """Return the items of the list at `path` with their indexes, skipping nulls."""
+    items = value_at(value, path) or ()
+    return ((index, item) for index, item in enumerate(items) if item is not None)
 
 
-def _containers(pod: Any) -> Iterator[tuple[Steps, Value]]:
-    for group in ("containers", "initContainers"):
-        yield from (((group, number), each) for number, each in _items(pod, group))
+def _containers(pod_spec: Any) -> Iterator[tuple[Steps, Value]]:
+    """Yield the containers and init containers of a pod spec, each with its path."""
+    for list_name in ("containers", "initContainers"):
+        for index, container in _items(pod_spec, list_name):
+            yield (list_name, index), container
 
 
-def container_names(pod: Value) -> Iterator[RuleViolation]:
-    """No two containers have one name, also if one is an init container."""
+def container_names(pod_spec: Value) -> Iterator[RuleViolation]:
+    """Check that the names of a pod's containers and init containers are unique."""
     seen = set()
-    for steps, container in _containers(pod):
+    for steps, container in _containers(pod_spec):
         if (name := container.get("name")) and name in seen:
             yield RuleViolation((*steps, "name"), "is not unique: another container has that name")
         seen.add(name)
 
 
-def init_containers(pod: Value) -> Iterator[RuleViolation]:
-    """Only an init container that keeps running, a sidecar, has probes and hooks."""
-    for number, container in _items(pod, "initContainers"):
-        for name in () if container.get("restartPolicy") else _PROBES_AND_HOOKS:
+def init_containers(pod_spec: Value) -> Iterator[RuleViolation]:
+    """Check that an init container has probes and hooks only if it is a sidecar."""
+    for index, container in _items(pod_spec, "initContainers"):
+        if container.get("restartPolicy"):
+            continue
+        for name in _PROBES_AND_HOOKS:
             if container.get(name) is not None:
                 why = "is not allowed unless restartPolicy is Always"
-                yield RuleViolation(("initContainers", number, name), why)
+                yield RuleViolation(("initContainers", index, name), why)
 
 
 def mounts_of_pod(pod: Value) -> Iterator[RuleViolation]:
-    """Each mount names a volume."""
-    return _mounts(pod.get("spec"), ("spec",), [])
+    """Check that each volume mount of a Pod names one of its volumes."""
+    return _mounts_without_volume(pod.get("spec"), ("spec",), [])
 
 
 def mounts_of_template(spec: Value) -> Iterator[RuleViolation]:
-    """Each mount names a volume or a claim template."""
-    claims = [value_at(each, "metadata.name") for _, each in _items(spec, "volumeClaimTemplates")]
-    return _mounts(value_at(spec, "template.spec"), ("template", "spec"), claims)
+    """Check that each volume mount in a workload's spec names a volume or a claim template."""
+    claim_templates = _items(spec, "volumeClaimTemplates")
+    claim_names = [value_at(template, "metadata.name") for _, template in claim_templates]
+    pod_spec = value_at(spec, "template.spec")
+    return _mounts_without_volume(pod_spec, ("template", "spec"), claim_names)
 
 
-def _mounts(pod: Any, start: Steps, claims: list[Any]) -> Iterator[RuleViolation]:
-    known = list(filter(None, (*claims, *(each.get("name") for _, each in _items(pod, "volumes")))))
-    for steps, container in _containers(pod):
-        for number, mount in _items(container, "volumeMounts"):
-            if (name := mount.get("name")) and name not in known:
-                meant = likely_intended_name(name, known)
-                why = f"must name a volume of the pod{meant and f', such as {meant}'}"
-                path = *start, *steps, "volumeMounts", number, "name"
-                yield RuleViolation(path, why, (name, known), is_absence=True)
+def _mounts_without_volume(
+    pod_spec: Any, spec_path: Steps, claim_names: list[Any]
+) -> Iterator[RuleViolation]:
+    volume_names = [volume.get("name") for _, volume in _items(pod_spec, "volumes")]
+    valid_names = [name for name in (*claim_names, *volume_names) if name]
+    for container_path, container in _containers(pod_spec):
+        for index, mount in _items(container, "volumeMounts"):
+            name = mount.get("name")
+            if not name or name in valid_names:
+                continue
+            why = "must name a volume of the pod"
+            if intended_name := likely_intended_name(name, valid_names):
+                why += f", such as {intended_name}"
+            path = *spec_path, *container_path, "volumeMounts", index, "name"
+            yield RuleViolation(path, why, (name, valid_names), is_absence=True)
 
 
 def mount_propagation(container: Value) -> Iterator[RuleViolation]:
-    """Only a privileged container passes its mounts on to the node."""
-    for number, mount in _items(container, "volumeMounts"):
-        is_shared = mount.get("mountPropagation") == "Bidirectional"
-        if is_shared and not value_at(container, "securityContext.privileged"):
+    """Check that only a privileged container has a mount with Bidirectional propagation."""
+    for index, mount in _items(container, "volumeMounts"):
+        is_bidirectional = mount.get("mountPropagation") == "Bidirectional"
+        if is_bidirectional and not value_at(container, "securityContext.privileged"):
             why = "can be Bidirectional only in a privileged container"
-            yield RuleViolation(("volumeMounts", number, "mountPropagation"), why, is_absence=True)
+            yield RuleViolation(("volumeMounts", index, "mountPropagation"), why, is_absence=True)
 
 
 def apparmor_containers(pod: Value) -> Iterator[RuleViolation]:
-    """Each annotation of AppArmor names a container."""
-    names = [each.get("name") for _, each in _containers(pod.get("spec"))]
-    names += (each.get("name") for _, each in _items(pod, "spec.ephemeralContainers"))
+    """Check that each AppArmor annotation of a pod or a template names one of its containers."""
+    names = [container.get("name") for _, container in _containers(pod.get("spec"))]
+    names += (container.get("name") for _, container in _items(pod, "spec.ephemeralContainers"))
     for key in map(str, value_at(pod, "metadata.annotations") or ()):
-        if key.startswith(_APPARMOR) and key.removeprefix(_APPARMOR) not in names:
+        if key.startswith(_APPARMOR_PREFIX) and key.removeprefix(_APPARMOR_PREFIX) not in names:
             why = "must name a container of the pod"
             yield RuleViolation(
                 ("metadata", "annotations", key), why, (key, names), is_absence=True
             )
 
 
-def host_ports(pod: Value) -> Iterator[RuleViolation]:
-    """No two ports of a pod's containers have the same place on the node."""
+def host_ports(pod_spec: Value) -> Iterator[RuleViolation]:
+    """Check that a pod's host ports are unique, and equal the container ports with hostNetwork."""
+    uses_host_network = pod_spec.get("hostNetwork") is True
     seen = set()
-    for index, container in _items(pod, "containers"):
-        for number, port in _items(container, "ports"):
-            path = "containers", index, "ports", number, "hostPort"
-            taken = port.get("hostPort"), port.get("protocol") or "TCP", port.get("hostIP") or ""
-            if (
-                taken[0]
-                and pod.get("hostNetwork") is True
-                and taken[0] != port.get("containerPort")
-            ):
+    for container_index, container in _items(pod_spec, "containers"):
+        for port_index, port in _items(container, "ports"):
+            path = "containers", container_index, "ports", port_index, "hostPort"
+            host_port = port.get("hostPort")
+            binding = host_port, port.get("protocol") or "TCP", port.get("hostIP") or ""
+            if host_port and uses_host_network and host_port != port.get("containerPort"):
                 yield RuleViolation(path, "must equal containerPort if hostNetwork is true")
-            elif taken[0] and taken in seen:
+            elif host_port and binding in seen:
                 yield RuleViolation(path, "is not unique: another port of the pod has it")
-            seen.add(taken)
+            seen.add(binding)
 
 
-def sleeps(pod: Value) -> Iterator[RuleViolation]:
-    """A hook sleeps for at most the grace period."""
-    grace = pod.get("terminationGracePeriodSeconds")
+def sleeps(pod_spec: Value) -> Iterator[RuleViolation]:
+    """Check that no lifecycle hook sleeps for longer than the pod's termination grace period."""
+    grace = pod_spec.get("terminationGracePeriodSeconds")
     grace = _DEFAULT_GRACE_SECONDS if grace is None else grace
-    for steps, container in _containers(pod):
+    for steps, container in _containers(pod_spec):
         for hook in ("postStart", "preStop"):
             if (value_at(container, f"lifecycle.{hook}.sleep.seconds") or 0) > max(grace, 1):
                 why = f"must be at most terminationGracePeriodSeconds, which is {grace}"
@@ -122,7 +142,7 @@ def sleeps(pod: Value) -> Iterator[RuleViolation]:
 
 
 def whole_devices(resources: Value) -> Iterator[RuleViolation]:
-    """An extended resource, such as a GPU, has a whole number."""
+    """Check that the limit of an extended resource, such as a GPU, is a whole number."""
     for name, amount in (resources.get("limits") or {}).items():
         is_extended = "/" in str(name) and "kubernetes.io/" not in name
         if is_extended and amount is not None and to_nano(amount) % to_nano(1):
@@ -130,48 +150,58 @@ def whole_devices(resources: Value) -> Iterator[RuleViolation]:
 
 
 def selects_some(spec: Value) -> Iterator[RuleViolation]:
-    """A workload's selector is not empty."""
+    """Check that a workload's selector is not empty."""
     if not any((spec.get("selector") or {}).values()):
         yield RuleViolation(("selector",), "needs matchLabels or matchExpressions", is_absence=True)
 
 
 def replica_limits(spec: Value) -> Iterator[RuleViolation]:
-    """An autoscaler's maximum is not below its minimum. Only some metrics can scale from 0."""
-    lowest = spec.get("minReplicas")
-    types = {each.get("type") for _, each in _items(spec, "metrics")}
-    if (lowest or 1) > (spec.get("maxReplicas") or lowest or 1):
-        yield RuleViolation(("maxReplicas",), f"must be at least minReplicas, which is {lowest}")
-    if lowest == 0 and types and types.isdisjoint(("External", "Object")):
+    """Check the minReplicas and maxReplicas in the spec of a HorizontalPodAutoscaler."""
+    minimum = spec.get("minReplicas")
+    maximum = spec.get("maxReplicas")
+    # The default minimum is 1. A maximum that is missing or 0 is refused by other rules.
+    if maximum and (minimum or 1) > maximum:
+        yield RuleViolation(("maxReplicas",), f"must be at least minReplicas, which is {minimum}")
+    metric_types = {metric.get("type") for _, metric in _items(spec, "metrics")}
+    # The other types of metrics are measured on pods, so they cannot scale up from 0.
+    if minimum == 0 and metric_types and metric_types.isdisjoint(("External", "Object")):
         yield RuleViolation(
             ("minReplicas",), "can be 0 only with a metric of type External or Object"
         )
 
 
 def accounts_have_namespaces(binding: Value) -> Iterator[RuleViolation]:
-    """A ClusterRoleBinding has no namespace that a ServiceAccount could be in."""
-    for number, subject in _items(binding, "subjects"):
+    """Check that each ServiceAccount in a ClusterRoleBinding states its namespace.
+
+    In a RoleBinding it need not, because the binding's own namespace is the default.
+    """
+    for index, subject in _items(binding, "subjects"):
         if subject.get("kind") == "ServiceAccount" and not subject.get("namespace"):
             yield RuleViolation(
-                ("subjects", number, "namespace"), "is required for a ServiceAccount"
+                ("subjects", index, "namespace"), "is required for a ServiceAccount"
             )
 
 
 def keys_of_type(secret: Value) -> Iterator[RuleViolation]:
-    """A Secret has the keys that its type needs."""
-    stated = {*(secret.get("data") or ()), *(secret.get("stringData") or ())}
-    for key in _KEYS_OF_SECRETS.get(secret.get("type") or "", ()):
-        if key not in stated:
+    """Check that a Secret has the keys that its type requires, such as tls.crt."""
+    keys = {*(secret.get("data") or ()), *(secret.get("stringData") or ())}
+    for key in _REQUIRED_KEYS_BY_SECRET_TYPE.get(secret.get("type") or "", ()):
+        if key not in keys:
             yield RuleViolation(("data",), f"needs the key {key} for this type", is_absence=True)
 
 
 def size_of_data(config_map: Value) -> Iterator[RuleViolation]:
-    """A ConfigMap has at most 1 MiB."""
+    """Check that a ConfigMap has at most 1 MiB of data."""
     if sum(len(text or "") for text in (config_map.get("data") or {}).values()) > _MAX_DATA_BYTES:
         yield RuleViolation(("data",), "must have at most 1 MiB")
 
 
 def size_of_annotations(item: Value) -> Iterator[RuleViolation]:
-    """The annotations have at most 256 KiB. A client-side apply puts the manifest among them."""
+    """Check that an object's annotations have at most 256 KiB.
+
+    A large object can exceed that because a client-side apply copies its manifest into an
+    annotation.
+    """
     pairs = (value_at(item, "metadata.annotations") or {}).items()
     if sum(len(str(key)) + len(text or "") for key, text in pairs) > _MAX_ANNOTATION_BYTES:
         why = "must have at most 256 KiB, also with the copy that a client-side apply adds"

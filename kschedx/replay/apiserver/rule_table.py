@@ -1,8 +1,13 @@
-"""The rules of the API server that its schemas do not state, by the type that has the fields.
+"""The validation rules of the API server that its schemas do not state, listed by type.
+
+`RULES` maps a type, such as "Container" or "apps/v1/Deployment", to the rules for its fields. For
+example, `Between("containerPort", 1, _MAX_PORT)` refuses the port 0. In a path, "*" is every item
+of a list or value of a map. `when="type=A|B"` limits a rule to those values of another field, and
+`since` and `until` limit it to minor versions of Kubernetes. `rules.py` defines the kinds of rules.
 
 A real server has confirmed each row: see tests/replay/apiserver/test_slips.py. A rule that depends
 on a feature gate or on the server's options is left out, because a false refusal is worse than a
-missed one. The rules for a workload's strategy are in its file in api/workloads.
+missed one. The rules for a workload's strategy are with its type, in model/api/workloads.
 
 Upstream: pkg/apis/{apps,autoscaling,batch,core,networking,policy,rbac}/validation (v1.35.4).
 """
@@ -33,54 +38,62 @@ Rules = tuple[ValidationRule, ...]
 _MAX_PORT: Final = 65535
 _MAX_MODE: Final = 0o777
 _VOLUME: Final = schema_of("v1", "Pod").of("spec").of("volumes").item
-_SECURITY: Final = r"metadata.labels.pod-security\.kubernetes\.io"
+_POD_SECURITY_LABEL: Final = r"metadata.labels.pod-security\.kubernetes\.io"
+"""The start of the path to a namespace's labels for Pod Security. A backslash escapes a dot."""
 
 
 def _labels(path: str, **options: Any) -> Rules:
+    """Return the rules for the keys and values of a map of labels."""
     return Keys(path, LABEL_KEY, **options), TextRule(f"{path}.*", LABEL_VALUE, **options)
 
 
 def _port(path: str, lowest: int = 1) -> Rules:
+    """Return the rules for a port that is given by number or by name."""
     return Between(path, lowest, _MAX_PORT), TextRule(path, formats.NAMED_PORT)
 
 
 def _not_negative(names: str) -> Rules:
+    """Return the rule "at least 0" for each of the space-separated fields."""
     return tuple(map(Between, names.split()))
 
 
-def _counts(name: str, share: formats.StringFormat = formats.PERCENTAGE) -> Rules:
-    return Between(name), TextRule(name, share)
+def _counts(name: str, percentage: formats.StringFormat = formats.PERCENTAGE) -> Rules:
+    """Return the rules for a field that is a number of pods or a percentage, like maxSurge."""
+    return Between(name), TextRule(name, percentage)
 
 
 def _ids(names: str) -> Rules:
+    """Return the rules for the space-separated fields that hold user or group IDs."""
     return tuple(Between(name, 0, MAX_INT32) for name in names.split())
 
 
-_MARKS: Final[Rules] = (
+_LABELS_AND_ANNOTATIONS: Final[Rules] = (
     *_labels("metadata.labels"),
     Keys("metadata.annotations", formats.ANNOTATION_KEY),
 )
 OF_EVERY_OBJECT: Final[Rules] = (
-    *_MARKS,
+    *_LABELS_AND_ANNOTATIONS,
     RelationRule(relations.size_of_annotations),
     TextRule("metadata.finalizers.*", LABEL_KEY),
 )
+"""The rules for the metadata of all objects, including custom resources."""
 NOT_VALIDATED: Final = frozenset({("autoscaling.v2.MetricIdentifier", "selector")})
-"""The fields in which the server looks only at the types."""
+"""The (type, field) pairs inside which the server checks only the types of the values."""
 
 _VALUES_OF_OPERATOR: Final[Rules] = (
     Required("values", when="operator=In|NotIn"),
     Forbidden("values", when="operator=Exists|DoesNotExist"),
 )
-_KEY_OF_DATA: Final[Rules] = (
+_DATA_KEY_REFERENCE: Final[Rules] = (
     Required("name"),
     TextRule("name", DNS_SUBDOMAIN),
     TextRule("key", formats.DATA_KEY),
 )
-_WHOLE_DATA: Final[Rules] = Required("name"), TextRule("name", formats.NAME_PREFIX)
-_NO_OWN_PROFILE: Final = Forbidden("localhostProfile", when="type=RuntimeDefault|Unconfined")
+"""The rules for a reference to one key of a ConfigMap or a Secret."""
+_ENV_FROM_REFERENCE: Final[Rules] = Required("name"), TextRule("name", formats.NAME_PREFIX)
+_NO_LOCALHOST_PROFILE: Final = Forbidden("localhostProfile", when="type=RuntimeDefault|Unconfined")
 _HAS_SPEC: Final = Required("spec")
-_PROFILES: Final = RelationRule(relations.apparmor_containers)
+_APPARMOR_ANNOTATIONS: Final = RelationRule(relations.apparmor_containers)
 
 _CONTAINERS: Final[Mapping[str, Rules]] = {
     "Container": (
@@ -117,11 +130,11 @@ _CONTAINERS: Final[Mapping[str, Rules]] = {
     ),
     "ObjectFieldSelector": (Choice("apiVersion", ("", "v1")),),
     "ResourceFieldSelector": (Required("resource"), TextRule("resource", formats.RESOURCE_FIELD)),
-    "ConfigMapKeySelector": _KEY_OF_DATA,
-    "SecretKeySelector": _KEY_OF_DATA,
+    "ConfigMapKeySelector": _DATA_KEY_REFERENCE,
+    "SecretKeySelector": _DATA_KEY_REFERENCE,
     "EnvFromSource": (OneOf("configMapRef secretRef"),),
-    "ConfigMapEnvSource": _WHOLE_DATA,
-    "SecretEnvSource": _WHOLE_DATA,
+    "ConfigMapEnvSource": _ENV_FROM_REFERENCE,
+    "SecretEnvSource": _ENV_FROM_REFERENCE,
     "Probe": (
         OneOf("exec grpc httpGet tcpSocket"),
         *_not_negative("failureThreshold initialDelaySeconds periodSeconds"),
@@ -139,8 +152,8 @@ _CONTAINERS: Final[Mapping[str, Rules]] = {
         *_ids("runAsGroup runAsUser"),
         Forbidden("privileged", when="allowPrivilegeEscalation=false"),
     ),
-    "AppArmorProfile": (_NO_OWN_PROFILE, Required("localhostProfile", when="type=Localhost")),
-    "SeccompProfile": (_NO_OWN_PROFILE, TextRule("localhostProfile", formats.RELATIVE_PATH)),
+    "AppArmorProfile": (_NO_LOCALHOST_PROFILE, Required("localhostProfile", when="type=Localhost")),
+    "SeccompProfile": (_NO_LOCALHOST_PROFILE, TextRule("localhostProfile", formats.RELATIVE_PATH)),
     "VolumeMount": (
         TextRule("subPath", formats.RELATIVE_PATH),
         TextRule("subPathExpr", formats.RELATIVE_PATH),
@@ -204,11 +217,16 @@ _PODS: Final[Mapping[str, Rules]] = {
     "v1/Pod": (
         _HAS_SPEC,
         RelationRule(relations.mounts_of_pod),
-        _PROFILES,
+        _APPARMOR_ANNOTATIONS,
         TextRule("spec.containers.*.image", formats.TRIMMED),
         TextRule("spec.initContainers.*.image", formats.TRIMMED),
     ),
-    "PodTemplateSpec": (*_MARKS, _HAS_SPEC, _PROFILES, Forbidden("spec.ephemeralContainers")),
+    "PodTemplateSpec": (
+        *_LABELS_AND_ANNOTATIONS,
+        _HAS_SPEC,
+        _APPARMOR_ANNOTATIONS,
+        Forbidden("spec.ephemeralContainers"),
+    ),
     "PodSpec": (
         RelationRule(relations.container_names),
         RelationRule(relations.host_ports),
@@ -288,27 +306,29 @@ _PODS: Final[Mapping[str, Rules]] = {
         *_VALUES_OF_OPERATOR,
     ),
 }
-_KEEPS_PODS: Final[Rules] = (
+_LONG_RUNNING_WORKLOAD: Final[Rules] = (
     RelationRule(relations.selects_some),
     RelationRule(relations.mounts_of_template),
     Between("minReadySeconds"),
     Forbidden("template.spec.activeDeadlineSeconds"),
 )
+"""The rules that the specs of Deployments, DaemonSets and StatefulSets share."""
 _WORKLOADS: Final[Mapping[str, Rules]] = {
     "apps/v1/DaemonSet": (_HAS_SPEC,),
     "apps/v1/Deployment": (_HAS_SPEC,),
     "apps/v1/StatefulSet": (_HAS_SPEC,),
-    "apps.v1.DeploymentSpec": (*_KEEPS_PODS, Between("revisionHistoryLimit")),
+    "apps.v1.DeploymentSpec": (*_LONG_RUNNING_WORKLOAD, Between("revisionHistoryLimit")),
     "apps.v1.RollingUpdateDeployment": (*_counts("maxSurge"), *_counts("maxUnavailable")),
-    "apps.v1.DaemonSetSpec": (*_KEEPS_PODS, Between("revisionHistoryLimit")),
+    "apps.v1.DaemonSetSpec": (*_LONG_RUNNING_WORKLOAD, Between("revisionHistoryLimit")),
     "apps.v1.RollingUpdateDaemonSet": (*_counts("maxSurge"), *_counts("maxUnavailable")),
     "apps.v1.StatefulSetSpec": (
-        *_KEEPS_PODS,
+        *_LONG_RUNNING_WORKLOAD,
         TextRule("serviceName", DNS_LABEL, since=33),
         *_not_negative("ordinals.start updateStrategy.rollingUpdate.partition"),
         Choice("persistentVolumeClaimRetentionPolicy.whenDeleted", ("", "Delete", "Retain")),
         Choice("persistentVolumeClaimRetentionPolicy.whenScaled", ("", "Delete", "Retain")),
     ),
+    # A Job's name becomes the value of a label, which has at most 63 characters.
     "batch/v1/Job": (_HAS_SPEC, Length("metadata.name", 63, when="!spec.manualSelector=true")),
     "batch.v1.JobSpec": (
         RelationRule(relations.mounts_of_template),
@@ -319,6 +339,7 @@ _WORKLOADS: Final[Mapping[str, Rules]] = {
         *_not_negative("parallelism ttlSecondsAfterFinished"),
         Forbidden("backoffLimitPerIndex", when="!completionMode=Indexed"),
     ),
+    # The controller appends 11 characters to a CronJob's name to name its Jobs.
     "batch/v1/CronJob": (_HAS_SPEC, Required("spec.jobTemplate.spec"), Length("metadata.name", 52)),
     "batch.v1.CronJobSpec": (
         TextRule("schedule", formats.SCHEDULE),
@@ -331,35 +352,40 @@ _WORKLOADS: Final[Mapping[str, Rules]] = {
     ),
 }
 _SOURCES_OF_METRICS: Final = ("ContainerResource", "External", "Object", "Pods", "Resource")
-_IS_IN_GROUP: Final = "!scaleTargetRef.kind=ReplicationController"
-_REPLICAS: Final[Rules] = (
+_TARGET_HAS_API_GROUP: Final = "!scaleTargetRef.kind=ReplicationController"
+"""A `when` condition. A ReplicationController is in the core group, which has no name."""
+_HPA_SPEC: Final[Rules] = (
     Between("minReplicas"),
     Between("maxReplicas", 1),
     RelationRule(relations.replica_limits),
     TextRule("scaleTargetRef.kind", formats.PATH_SEGMENT),
     TextRule("scaleTargetRef.name", formats.PATH_SEGMENT),
-    Required("scaleTargetRef.apiVersion", when=_IS_IN_GROUP, since=34),
-    TextRule("scaleTargetRef.apiVersion", formats.WITH_GROUP, when=_IS_IN_GROUP, since=34),
+    Required("scaleTargetRef.apiVersion", when=_TARGET_HAS_API_GROUP, since=34),
+    TextRule("scaleTargetRef.apiVersion", formats.WITH_GROUP, when=_TARGET_HAS_API_GROUP, since=34),
 )
-_USE_OF_RESOURCE: Final[Rules] = (
+_RESOURCE_METRIC_TARGET: Final[Rules] = (
     Required("target.averageValue", when="!target.averageUtilization"),
     Forbidden("target.averageValue", when="target.averageUtilization"),
 )
 _AUTOSCALERS: Final[Mapping[str, Rules]] = {
     "autoscaling.v1.HorizontalPodAutoscalerSpec": (
-        *_REPLICAS,
+        *_HPA_SPEC,
         Between("targetCPUUtilizationPercentage", 1),
     ),
-    "autoscaling.v2.HorizontalPodAutoscalerSpec": _REPLICAS,
+    "autoscaling.v2.HorizontalPodAutoscalerSpec": _HPA_SPEC,
     "autoscaling.v2.MetricSpec": (
         Choice("type", _SOURCES_OF_METRICS),
         OneOf("containerResource external object pods resource", is_optional=True),
-        *(Required(f"{s[0].lower()}{s[1:]}", when=f"type={s}") for s in _SOURCES_OF_METRICS),
+        # Each type requires the field of the same name: "Pods" requires `pods`.
+        *(
+            Required(f"{source[0].lower()}{source[1:]}", when=f"type={source}")
+            for source in _SOURCES_OF_METRICS
+        ),
         Required("pods.target.averageValue"),
     ),
-    "autoscaling.v2.ResourceMetricSource": _USE_OF_RESOURCE,
+    "autoscaling.v2.ResourceMetricSource": _RESOURCE_METRIC_TARGET,
     "autoscaling.v2.ContainerResourceMetricSource": (
-        *_USE_OF_RESOURCE,
+        *_RESOURCE_METRIC_TARGET,
         TextRule("container", DNS_LABEL),
         TextRule("name", formats.RESOURCE_NAME),
     ),
@@ -449,11 +475,11 @@ _OTHERS: Final[Mapping[str, Rules]] = {
     ),
     "v1/Namespace": (
         *(
-            Choice(f"{_SECURITY}/{mode}", ("baseline", "privileged", "restricted"))
+            Choice(f"{_POD_SECURITY_LABEL}/{mode}", ("baseline", "privileged", "restricted"))
             for mode in ("audit", "enforce", "warn")
         ),
         *(
-            TextRule(f"{_SECURITY}/{mode}-version", formats.SECURITY_VERSION)
+            TextRule(f"{_POD_SECURITY_LABEL}/{mode}-version", formats.SECURITY_VERSION)
             for mode in ("audit", "enforce", "warn")
         ),
     ),
@@ -501,3 +527,4 @@ RULES: Final[Mapping[str, Rules]] = {
     **_NETWORKS,
     **_OTHERS,
 }
+"""The rules for each type, by the type's name in the schema table model/api/api_fields.tsv."""

@@ -1,10 +1,12 @@
-"""The kinds of rules by which the API server validates the fields of one type.
+"""The kinds of validation rules, such as "a number is within limits" or "a field is required".
 
-A rule sees an object of its type whose values have the right types. It quotes no value, which may
-be secret.
+`rule_table.py` uses these classes to describe what the API server refuses. A rule is given a part
+of a manifest as plain JSON values, such as one container, whose values are known to have the right
+types. The `path` of a rule is relative to that part, as in "ports.*.name". A rule's message never
+quotes a value, because that may be secret.
 """
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
 from kschedx.base.record import Record
@@ -16,41 +18,45 @@ from kschedx.model.snapshot.custom_resources import split_path, value_at
 from kschedx.replay.apiserver.formats import StringFormat
 
 Steps = tuple[str | int, ...]
+"""The path to a value, as keys and list indexes, such as ("ports", 0, "name")."""
 
 
 class RuleViolation(Record):
-    """What a rule has found."""
+    """A field that breaks a rule."""
 
     steps: Steps
     why: str
     """The rest of a sentence that begins with the field, such as "must not be negative"."""
     subject: Any = None
-    """The values that the rule has judged."""
+    """The values that the rule has judged, to tell whether a variable like ${TAG} is at fault."""
     is_absence: bool = False
     """Whether a field is missing, which proves nothing if the object is only partly known."""
     meant: Steps = ()
-    """Where the value belongs. If that is where it is, it only needs other quotes."""
+    """The path at which the value probably belongs; equal to `steps` if only quotes are wrong."""
     is_superfluous: bool = False
     """Whether the object means the same without the value."""
 
 
 class ValidationRule(Record, kw_only=True):
-    """One rule, which holds from Kubernetes 1.`since` to 1.`until`."""
+    """The base class of all rules. A rule holds from Kubernetes 1.`since` to 1.`until`."""
 
     when: str = ""
-    """A condition on another field: "PATH=VALUE|VALUE", or "PATH" for any value.
+    """A condition on another field, without which the rule does not apply; empty for none.
 
-    An empty value stands for none, and a leading "!" negates the condition.
+    It is "PATH=VALUE|VALUE", or "PATH" for any value. An empty VALUE matches an unset field, and a
+    leading "!" negates the condition.
     """
     since: int = OLDEST
     until: int = NEWEST
 
     @property
     def holds_always(self) -> bool:
+        """Whether the rule holds in all supported releases."""
         return (self.since, self.until) == (OLDEST, NEWEST)
 
     def problems(self, value: Value) -> Iterator[RuleViolation]:
-        if not self.when or _holds(self.when, value):
+        """Yield the violations of this rule in `value`, if the condition `when` is met."""
+        if not self.when or _meets_condition(self.when, value):
             yield from self._problems(value)
 
     def _problems(self, value: Value) -> Iterator[RuleViolation]:
@@ -58,54 +64,71 @@ class ValidationRule(Record, kw_only=True):
 
     @property
     def _condition(self) -> str:
-        """The end of a refusal that names the condition, such as " if type is Exact"."""
+        """The end of a message that states `when`, such as " if type is Exact"; else empty."""
+        if not self.when:
+            return ""
         path, _, values = self.when.lstrip("!").partition("=")
-        stated = _either([each or "not set" for each in values.split("|")]) if values else "set"
-        return self.when and f" {'unless' if self.when[0] == '!' else 'if'} {path} is {stated}"
+        state = "set"
+        if values:
+            state = _join_with_or([value or "not set" for value in values.split("|")])
+        conjunction = "unless" if self.when.startswith("!") else "if"
+        return f" {conjunction} {path} is {state}"
 
 
-def _holds(condition: str, value: Value) -> bool:
-    path, equals, values = condition.lstrip("!").partition("=")
-    found = value_at(value, path)
-    text = str(found).lower() if isinstance(found, bool) else str(found or "")
-    return (text in values.split("|") if equals else is_set(found)) != (condition[0] == "!")
+def _meets_condition(condition: str, value: Value) -> bool:
+    """Return whether `value` meets a condition in the format of `ValidationRule.when`."""
+    is_negated = condition.startswith("!")
+    path, has_values, values = condition.lstrip("!").partition("=")
+    actual = value_at(value, path)
+    if has_values:
+        text = str(actual).lower() if isinstance(actual, bool) else str(actual or "")
+        matches = text in values.split("|")
+    else:
+        matches = is_set(actual)
+    return matches != is_negated
 
 
 def is_set(value: Any) -> bool:
-    """Return whether Go can tell a value from an absent one, as it can for {} but not for ""."""
+    """Return whether a field counts as set. For the server, {} does, but "" and [] do not."""
     return value not in (None, "", [])
 
 
-def _either(words: Any) -> str:
+def _join_with_or(words: Any) -> str:
+    """Return a list of words as text, such as "a, b or c"."""
     *first, last = words
     return f"{', '.join(first)} or {last}" if first else str(last)
 
 
 def values_at(value: Any, path: str) -> Iterator[tuple[Steps, Any]]:
-    """Yield what is at a path such as "ports.*.name", where "*" is each item or value.
+    """Yield the values at a path such as "ports.*.name", each with its exact steps.
 
-    Only the last field is also yielded if it is absent.
+    "*" stands for every item of a list or value of a map. If the last field of the path is absent,
+    its value is None. If an earlier one is absent, nothing is yielded.
     """
-    return _below(value, split_path(path), ())
+    return _walk_path(value, split_path(path), ())
 
 
-def _below(value: Any, keys: tuple[str, ...], steps: Steps) -> Iterator[tuple[Steps, Any]]:
+def _walk_path(value: Any, keys: tuple[str, ...], steps: Steps) -> Iterator[tuple[Steps, Any]]:
+    """Follow the remaining `keys` from `value`, which was reached by `steps`."""
     if not keys:
         yield steps, value
     elif keys[0] != "*" and isinstance(value, dict):
-        yield from _below(value.get(keys[0]), keys[1:], (*steps, keys[0]))
+        yield from _walk_path(value.get(keys[0]), keys[1:], (*steps, keys[0]))
     elif keys[0] == "*" and isinstance(value, dict | list):
-        for step, part in value.items() if isinstance(value, dict) else enumerate(value):
-            yield from _below(part, keys[1:], (*steps, step))
+        children: Iterable[tuple[Any, Any]] = (
+            value.items() if isinstance(value, dict) else enumerate(value)
+        )
+        for step, child in children:
+            yield from _walk_path(child, keys[1:], (*steps, step))
 
 
 class TextRule(ValidationRule):
-    """A string has a format. An empty one counts as absent, unless it is an item of a list."""
+    """A string must have a format. An empty string counts as absent, unless it is a list item."""
 
     path: str
     format: StringFormat
     may_be_empty: bool = True
-    """False for a pointer, in which Go can tell an empty string from none."""
+    """False if the field is a pointer in Go, so that the server can tell "" from no value."""
 
     def _problems(self, value: Value) -> Iterator[RuleViolation]:
         for steps, text in values_at(value, self.path):
@@ -117,7 +140,7 @@ class TextRule(ValidationRule):
 
 
 class Keys(ValidationRule):
-    """The keys of a map have a format."""
+    """The keys of a map must have a format."""
 
     path: str
     format: StringFormat
@@ -131,7 +154,7 @@ class Keys(ValidationRule):
 
 
 class Choice(ValidationRule):
-    """A string is one of some words. It may be empty only if that is one of them."""
+    """A string must be one of `words`. It may be empty only if `words` includes ""."""
 
     path: str
     words: tuple[str, ...]
@@ -139,12 +162,12 @@ class Choice(ValidationRule):
     def _problems(self, value: Value) -> Iterator[RuleViolation]:
         for steps, text in values_at(value, self.path):
             if text is not None and text not in self.words:
-                allowed = _either(filter(None, self.words))
+                allowed = _join_with_or(filter(None, self.words))
                 yield RuleViolation(steps, f"must be {allowed}{self._condition}", text)
 
 
 class Between(ValidationRule):
-    """A whole number is within limits."""
+    """A whole number must be within limits. By default, it must only not be negative."""
 
     path: str
     lowest: int = 0
@@ -159,15 +182,16 @@ class Between(ValidationRule):
 
     @property
     def _limits(self) -> str:
+        """The limits in words that follow "must", such as "be between 1 and 100"."""
         if self.highest is not None:
-            if self.lowest < 0:
+            if self.lowest < 0:  # The tables use the lowest int32 to say that there is no minimum.
                 return f"be at most {self.highest}"
             return f"be between {self.lowest} and {self.highest}"
         return f"be at least {self.lowest}" if self.lowest else "not be negative"
 
 
 class Amount(ValidationRule):
-    """A quantity is not negative."""
+    """A quantity must not be negative. Without `allows_zero`, it must be positive."""
 
     path: str
     allows_zero: bool = True
@@ -181,62 +205,66 @@ class Amount(ValidationRule):
 
 
 class Length(ValidationRule):
-    """A string or a list has a maximum length."""
+    """A string must have at most `most` characters, or a list at most that many items."""
 
     path: str
     most: int
 
     def _problems(self, value: Value) -> Iterator[RuleViolation]:
-        for steps, found in values_at(value, self.path):
-            if found and len(found) > self.most:
-                noun = "characters" if isinstance(found, str) else "items"
-                yield RuleViolation(steps, f"must have at most {self.most} {noun}", found)
+        for steps, sequence in values_at(value, self.path):
+            if sequence and len(sequence) > self.most:
+                noun = "characters" if isinstance(sequence, str) else "items"
+                yield RuleViolation(steps, f"must have at most {self.most} {noun}", sequence)
 
 
 class Required(ValidationRule):
-    """A field is set."""
+    """A field must be set."""
 
     path: str
 
     def _problems(self, value: Value) -> Iterator[RuleViolation]:
-        for steps, found in values_at(value, self.path):
-            if not is_set(found):
+        for steps, field_value in values_at(value, self.path):
+            if not is_set(field_value):
                 yield RuleViolation(
-                    steps, f"is required{self._condition}", is_absence=found is None
+                    steps, f"is required{self._condition}", is_absence=field_value is None
                 )
 
 
 class Forbidden(ValidationRule):
-    """A field is not set, or is false."""
+    """A field must be unset or false."""
 
     path: str
 
     def _problems(self, value: Value) -> Iterator[RuleViolation]:
-        for steps, found in values_at(value, self.path):
-            if is_set(found) and found is not False:
+        for steps, field_value in values_at(value, self.path):
+            if is_set(field_value) and field_value is not False:
                 yield RuleViolation(steps, f"is not allowed{self._condition or ' here'}")
 
 
 class OneOf(ValidationRule):
-    """Exactly one of some fields is set, or at most one."""
+    """Exactly one of several fields must be set."""
 
     names: str
+    """The names of the fields, separated by spaces."""
     is_optional: bool = False
+    """Whether it is also valid to set none of the fields."""
 
     def _problems(self, value: Value) -> Iterator[RuleViolation]:
-        stated = [name for name in self.names.split() if is_set(value.get(name))]
-        stated = [name for name in stated if value[name] != 0]
-        if stated[1:]:
-            yield RuleViolation((stated[1],), f"is not allowed beside {stated[0]}")
-        elif not (stated or self.is_optional):
-            yield RuleViolation((), f"needs {_either(self.names.split())}", is_absence=True)
+        names = self.names.split()
+        # The server cannot tell a 0, such as a port's number, from no value.
+        set_names = [name for name in names if is_set(value.get(name)) and value[name] != 0]
+        if len(set_names) > 1:
+            yield RuleViolation((set_names[1],), f"is not allowed beside {set_names[0]}")
+        elif not (set_names or self.is_optional):
+            yield RuleViolation((), f"needs {_join_with_or(names)}", is_absence=True)
 
 
 class Unique(ValidationRule):
-    """No two items of a list have the same values in some fields."""
+    """No two items of a list may have the same values in all the fields `names`."""
 
     path: str
     names: str = "name"
+    """The names of the fields, separated by spaces."""
 
     def _problems(self, value: Value) -> Iterator[RuleViolation]:
         seen = []
@@ -250,7 +278,7 @@ class Unique(ValidationRule):
 
 
 class RelationRule(ValidationRule):
-    """Several fields agree, as a function tests."""
+    """Several fields must agree with each other. `test` is a function from `relations.py`."""
 
     test: Callable[[Value], Iterator[RuleViolation]]
 

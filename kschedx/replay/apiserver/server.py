@@ -1,9 +1,18 @@
-"""Server: what the API server would store for each request, or why it would refuse it."""
+"""A simulated API server: what it would store for each request, or why it would refuse it.
+
+Every simulated command, such as `kubectl apply` or `helm upgrade`, writes its objects through a
+`Server`. A manifest is checked against its schema, merged into the stored object, validated, and
+then stored in the server's snapshot of the cluster. Each request returns a `Write` with the result.
+
+An object has two forms here. A typed object, such as a `Deployment`, has only the fields that
+kschedx reads, and exists only for some kinds. A "document" is the object as plain JSON values, and
+is "whole" if it has all fields, which a snapshot file does not provide.
+"""
 
 import copy
 from collections.abc import Collection, Iterator, Mapping
 from functools import cache, partial
-from typing import Any, Final, Self
+from typing import Any, Final, NamedTuple, Self
 
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
@@ -63,43 +72,61 @@ from kschedx.replay.apiserver.workload_updates import as_saved
 from kschedx.replay.apiserver.write import DryRunResult, Write, schema_in
 
 PROTECTED_NAMESPACES: Final = ("default", "kube-public", "kube-system")
+"""The namespaces that the API server refuses to delete."""
 _VALIDATES_FIELDS: Final = 25
-"""The first release that finds unknown fields itself. Before, kubectl did, and skipped nulls."""
+"""The first minor version whose server finds unknown fields.
+
+Before that, kubectl looked for them itself, and skipped those with the value null.
+"""
+
+
+class _StoredObject(NamedTuple):
+    """What is known of the object that a manifest is merged into."""
+
+    item: Object | None
+    known: Known | None
+    """The object as plain values; None if it does not exist or is not known."""
+    owners: FieldOwners = FieldOwners()
 
 
 class Server:
-    """The objects of a cluster, as the requests leave them. A refused write is not stored."""
+    """The objects of a cluster, as the requests so far have left them.
+
+    A write that is refused is returned with its problems, and is not stored.
+    """
 
     def __init__(self, snapshot: Snapshot, release: Release) -> None:
         self.first = snapshot
         """The cluster before all requests."""
         self.snapshot = snapshot
-        """The cluster now. Whoever lets controllers act between two requests sets it anew."""
+        """The cluster now. A caller that runs controllers between two requests replaces it."""
         self.release = release
         self.known = KnownObjects(snapshot, release)
         self.revisions = Revisions(snapshot)
         self.leaving: Collection[ObjectName] = ()
-        """The objects that the tool may delete before it writes the others."""
+        """The objects that the deploy tool may prune before it writes the others."""
         self.touched: set[ObjectName] = set()
-        """The objects that the real server, which is sent only dry runs, has in another state."""
+        """The objects whose state differs on the real server, which is only sent dry runs."""
         self.deleted: frozenset[ObjectName] = frozenset()
-        """Those of them that an earlier step has deleted."""
+        """The objects that an earlier request has deleted."""
         self._orphaned: dict[ObjectName, tuple[Object, Known]] = {}
-        """The workloads that were deleted without their pods, which a new one adopts."""
+        """The workloads that were deleted without their pods. A successor adopts these pods."""
 
     def copy(self) -> Self:
-        """Return a server whose writes do not reach this one."""
+        """Return a copy of the server. Writes to the copy do not affect the original."""
         other = copy.copy(self)
-        other.known, other.revisions = self.known.copy(), self.revisions.copy()
-        other._orphaned, other.touched = dict(self._orphaned), set(self.touched)
+        other.known = self.known.copy()
+        other.revisions = self.revisions.copy()
+        other._orphaned = dict(self._orphaned)
+        other.touched = set(self.touched)
         return other
 
     def stored(self, named: Named) -> Object | None:
-        """Return an object in its type; None if it is absent, or if snapshots lack its kind."""
+        """Return the typed object; None if it does not exist, or if snapshots lack its kind."""
         return self.snapshot.get(named.type, named.address.key) if named.type else None
 
     def is_whole(self, item: Object) -> bool:
-        """Return whether `document` also has the fields that scheduling does not read."""
+        """Return whether `document(item)` also has the fields that scheduling does not read."""
         return self.known.of_item(item).is_whole
 
     def document(self, item: Object) -> Value:
@@ -109,15 +136,17 @@ class Server:
             document["spec"] = {}
         for container in containers_in(document):
             container.setdefault("resources", {})  # a server always writes it
+        # A snapshot file keeps some fields of the pod spec only in the annotation `START`.
         if (settings := decode_annotation(item, START, StartSettings)) and not self.is_whole(item):
-            _add_saved(pod_spec_in(document) or {}, as_document(settings.saved))
+            _add_saved_fields(pod_spec_in(document) or {}, as_document(settings.saved))
         return document
 
     def require_namespace(self, named: Named) -> None:
         """Raise RefusedError if the namespace of a new object is known not to exist."""
         name = named.address
-        known = self.snapshot.all(Namespace)
-        if name.namespace and self.first.all(Namespace) and name.namespace not in known:
+        namespaces = self.snapshot.all(Namespace)
+        # If the input has no Namespace objects at all, it is not known which ones exist.
+        if name.namespace and self.first.all(Namespace) and name.namespace not in namespaces:
             raise NoNamespaceError(
                 f"no Namespace {name.namespace} for {name}", code="no-such-object"
             )
@@ -127,17 +156,18 @@ class Server:
         if self._find(named) is not None:
             raise RefusedError(f"{named.address} exists already")
         creating = replace(method, creates=True)
+        # A client-side method, as for `kubectl create --save-config`, also records the manifest.
         return self._write(named, creating, None, is_applied=method.server_side is False)
 
     def apply(self, named: Named, method: Method, last: Value | None = None) -> Write:
-        """Create or update an object from its manifest. `last` is the one before, if known."""
+        """Create or update an object from its manifest. `last` is the previous one, if known."""
         return self._write(named, method, last, is_applied=True)
 
     def put(self, added: Snapshot) -> None:
         """Store objects in place of any with their names, without defaults or validation."""
 
-        def of_others(by_object: Mapping[Any, Any]) -> dict[Any, Any]:
-            return {key: each for key, each in by_object.items() if key not in added.sources}
+        def without_replaced(by_object: Mapping[Any, Any]) -> dict[Any, Any]:
+            return {key: value for key, value in by_object.items() if key not in added.sources}
 
         now = self.snapshot
         items = (
@@ -148,33 +178,46 @@ class Server:
         self.snapshot = replace(
             now.with_objects(items),
             sources={**now.sources, **added.sources},
-            unknown=of_others(now.unknown) | dict(added.unknown),
-            originals=of_others(now.originals) | dict(added.originals),
+            unknown=without_replaced(now.unknown) | dict(added.unknown),
+            originals=without_replaced(now.originals) | dict(added.originals),
         )
 
     def update(self, old: Object, document: Any, manager: str = "") -> Write:
-        """Store an edited copy of an object's `document`, in the name of a field manager."""
+        """Store `document`, an edited copy of the object `old`, in the name of a field manager."""
         named = Named.of(old)
         before = self.document(old)
-        check, known = (SchemaCheck(each, schema_in(before)) for each in (document, before))
-        wrong = [as_invalid(each) for each in check.wrong if each not in known.wrong]
-        unknown = (each for each in check.unknown if each not in known.unknown)
+        schema = schema_in(before)
+        check = SchemaCheck(document, schema)
+        # Report only the mistakes that the edit adds.
+        old_check = SchemaCheck(before, schema)
+        wrong = [as_invalid(each) for each in check.wrong if each not in old_check.wrong]
+        unknown = (each for each in check.unknown if each not in old_check.unknown)
         ignored = tuple(as_invalid(each, ValidationFault.UNKNOWN_FIELD) for each in unknown)
-        name, namespace = (value_at(document, f"metadata.{key}") for key in ("name", "namespace"))
-        if (name, namespace or old.namespace) != (old.name, old.namespace):
+        name = value_at(document, "metadata.name")
+        namespace = value_at(document, "metadata.namespace") or old.namespace
+        if name != old.name or namespace != old.namespace:
             wrong.append(InvalidField("", "its name and namespace cannot be changed"))
         write = Write(old, old, named, problems=tuple(wrong), ignored=ignored)
-        after = check.pruned if ignored else document
-        is_whole = self.is_whole(old)
-        proposal = Proposal(named=named, after=after, before=before, old=old, is_whole=is_whole)
-        proposal = replace(proposal, method=Method(manager=manager))
+        if wrong:
+            return write
+        proposal = Proposal(
+            named=named,
+            after=check.pruned if ignored else document,
+            before=before,
+            old=old,
+            is_whole=self.is_whole(old),
+            method=Method(manager=manager),
+        )
         try:
-            return write if wrong else self._judged(write, proposal)
+            return self._validate_and_store(write, proposal)
         except WrongTypeError as error:
             return _with_wrong_type(write, error)
 
     def delete(self, named: Named, *, orphans: bool = False) -> Write:
-        """Remove an object. Raises RefusedError."""
+        """Remove an object. With `orphans`, the pods that it owns stay.
+
+        Raises RefusedError for a protected namespace or a system PriorityClass.
+        """
         old = self.stored(named)
         known = self._find(named)
         name = named.address
@@ -193,7 +236,10 @@ class Server:
         return Write(old, None, named, known.document if known else None, orphans=orphans)
 
     def _find(self, named: Named) -> Known | None:
-        """Return the stored object, as far as it is known in the version of the manifest."""
+        """Return the stored object as plain values; None if it does not exist or is not known.
+
+        If the manifest has another API version, only the fields of the typed object are returned.
+        """
         item = self.stored(named)
         if named.type is None:
             known = self.known.of_unread(named.address)
@@ -202,17 +248,21 @@ class Server:
         version = value_at(named.manifest, "apiVersion")
         if known is None or version in (None, known.document.get("apiVersion")):
             return known
-        if isinstance(item, APPLIED):  # its versions have the same fields
+        if isinstance(item, APPLIED):  # All versions of a workload have the same fields.
             return known
         return None if item is None else self.known.in_part(item)
 
     def _write(
         self, named: Named, method: Method, last: Value | None, *, is_applied: bool
     ) -> Write:
+        """Check, merge, validate and store a manifest.
+
+        With `is_applied`, the manifest is remembered, so that the next apply knows what it drops.
+        """
         old = self.stored(named)
         try:
-            write, manifest = self._read(Write(old, old, named), method)
-            write = self._merged(write, replace(named, manifest=manifest), method, last)
+            write, manifest = self._check_manifest(Write(old, old, named), method)
+            write = self._merge_and_store(write, replace(named, manifest=manifest), method, last)
         except WrongTypeError as error:
             return _with_wrong_type(write, error)
         except RecursionError as error:
@@ -221,42 +271,51 @@ class Server:
             self.known.remember(named.address, method.tool, manifest)
         return write
 
-    def _read(self, write: Write, method: Method) -> tuple[Write, Value]:
-        """Check a manifest against its schema, and return what the server takes of it."""
+    def _check_manifest(self, write: Write, method: Method) -> tuple[Write, Value]:
+        """Check a manifest against its schema and against the stored object's identity.
+
+        Return the write with the problems, and the part of the manifest that the server uses.
+        """
         assert write.named is not None
         named = write.named
-        manifest = dict(write.named.manifest or {})
-        version, kind = (str(manifest.get(key) or "") for key in ("apiVersion", "kind"))
-        problems = list(filter(None, [not_served(version, kind, self.release)]))
+        manifest = dict(named.manifest or {})
+        problems: list[InvalidField] = []
+        version = str(manifest.get("apiVersion") or "")
+        kind = str(manifest.get("kind") or "")
+        if refusal := not_served(version, kind, self.release):
+            problems.append(refusal)
+        # SOPS adds the top-level key "sops" to a manifest that it encrypts.
         is_encrypted = method.may_fill_in and manifest.pop("sops", None) is not None
+
         check = SchemaCheck(manifest, schema_in(manifest))
-        wrong = (p for p in check.wrong if not (method.may_fill_in and is_placeholder(p.subject)))
-        problems += map(as_invalid, wrong)
-        seen = self._seen_fields(named, method) if check.unknown else ()
+        for violation in check.wrong:
+            # A variable, as in `replicas: ${COUNT}`, may get the right type before it is sent.
+            if not (method.may_fill_in and is_placeholder(violation.subject)):
+                problems.append(as_invalid(violation))
+        sent_paths = self._unknown_fields_sent(named, method) if check.unknown else ()
         unknown = tuple(
-            as_invalid(e, ValidationFault.UNKNOWN_FIELD) for e in check.unknown if e.steps in seen
+            as_invalid(violation, ValidationFault.UNKNOWN_FIELD)
+            for violation in check.unknown
+            if violation.steps in sent_paths
         )
         if check.repeated and method.is_server_side_apply(self._owners(named)):
             problems += map(as_invalid, check.repeated)
         problems += self._failed_preconditions(named, method)
+
+        # Unknown fields are left out by the tool, or refused by the server, or else ignored by it.
         if method.drops_unknown_fields and not check.wrong:
             write = replace(write, dropped=unknown)
-            unknown = ()
-        if method.is_strict:
-            problems = [*problems, *unknown]
-            unknown = ()
-        write = replace(write, problems=tuple(problems), ignored=unknown)
-        stated = check.pruned.get("metadata") or {}
-        metadata = {key: stated[key] for key in WRITABLE if key in stated} | {"name": named.name}
-        if namespace := named.address.namespace:
-            metadata["namespace"] = namespace
-        taken = check.pruned | {"metadata": metadata}
-        if named.type is not Node:
-            taken.pop("status", None)
-        return replace(write, is_malformed=is_encrypted or bool(check.wrong)), taken
+        elif method.is_strict:
+            problems += unknown
+        else:
+            write = replace(write, ignored=unknown)
+        is_malformed = is_encrypted or bool(check.wrong)
+        write = replace(write, problems=tuple(problems), is_malformed=is_malformed)
+        return write, _writable_part(check.pruned, named)
 
     def _failed_preconditions(self, named: Named, method: Method) -> Iterator[InvalidField]:
-        """Yield what the stored object's identity refuses. An earlier write makes that unknown."""
+        """Yield the refusals that a uid or a resourceVersion in the manifest causes."""
+        # Both values are unknown without a real cluster, and after a simulated write.
         if self.first.assumed_nodes or self.known.was_written(named.address):
             return
         manifest = dict(named.manifest or {})
@@ -269,11 +328,12 @@ class Server:
         yield from outdated_fields(manifest, known.document)
         if method.is_client_side_apply and method.tool in (KUBECTL, None):
             owners = self._owners(named)
-            if method.tool or (owners.server_side is False and not owners.by):
+            was_applied_by_kubectl = owners.server_side is False and not owners.by
+            if method.tool or was_applied_by_kubectl:
                 yield from dropped_version(named, known.document)
 
-    def _seen_fields(self, named: Named, method: Method) -> set[Steps]:
-        """Return those of a manifest's unknown fields that reach the validation."""
+    def _unknown_fields_sent(self, named: Named, method: Method) -> set[Steps]:
+        """Return the paths of a manifest's unknown fields, except the nulls that the tool drops."""
         manifest = dict(named.manifest or {})
         known = self._find(named)
         schema = schema_in(manifest)
@@ -281,67 +341,82 @@ class Server:
             manifest = without_idle_nulls(manifest, None, schema)
         elif method.is_client_side_apply:
             manifest = without_idle_nulls(manifest, known and known.document, schema)
-        return {each.steps for each in SchemaCheck(manifest, schema).unknown}
+        return {violation.steps for violation in SchemaCheck(manifest, schema).unknown}
 
     def _owners(self, named: Named) -> FieldOwners:
         if (known := self._find(named)) is None:
             return FieldOwners()
         return self.known.owners(named.address, self.stored(named), known)
 
-    def _merged(self, write: Write, named: Named, method: Method, last: Value | None) -> Write:
+    def _merge_and_store(
+        self, write: Write, named: Named, method: Method, last: Value | None
+    ) -> Write:
+        """Merge a checked manifest into the stored object, then validate and store the result."""
         name = named.address
         old = write.old
         known = self._find(named)
         if old is None and name in self._orphaned:
-            return self._adopting(write, named, method)
+            return self._recreate_orphaned(write, named, method)
         owners = self._owners(named)
         if known is not None and last is None:
             last = self.known.last_manifest(name, known, method.tool, owners)
         if last is not None:  # the server has not stored its unknown fields either
             last = SchemaCheck(last, schema_in(last)).pruned
-        proposal, apply = _proposed(named, method, (old, known, owners), last)
+        proposal, apply = _propose(named, method, _StoredObject(old, known, owners), last)
         if apply is not None:
             problems = *write.problems, *apply.conflicts()
             write = replace(write, problems=problems, overwrites=apply.overwrites)
-        if self._shows_stored(named, old, known):
-            return self._judged(write, proposal)
-        base = None
-        if last is not None:
-            base = None if named.type is None else as_typed(last, named.type, self.release)
-            known = Known(as_stored(last))
-        elif self.snapshot.assumed_nodes:
-            known = None
-        else:
-            base = old
-        from_base, _ = _proposed(named, method, (base, known, FieldOwners()), last)
-        from_base = replace(from_base, is_stored=False)
-        return self._judged(write, from_base if named.type is None else proposal, from_base)
+        if self._is_stored_object_known(named, old, known):
+            return self._validate_and_store(write, proposal)
 
-    def _shows_stored(self, named: Named, old: Object | None, known: Known | None) -> bool:
-        """Return False if the last manifest shows an object better than the input does."""
+        # The input does not show the stored object well, so validate against a stand-in for it.
+        if last is not None:
+            last_item = None if named.type is None else as_typed(last, named.type, self.release)
+            stand_in = _StoredObject(last_item, Known(as_stored(last)))
+        elif self.snapshot.assumed_nodes:  # There is no real cluster, so the object counts as new.
+            stand_in = _StoredObject(None, None)
+        else:
+            stand_in = _StoredObject(old, known)
+        from_stand_in, _ = _propose(named, method, stand_in, last)
+        from_stand_in = replace(from_stand_in, is_stored=False)
+        to_store = from_stand_in if named.type is None else proposal
+        return self._validate_and_store(write, to_store, from_stand_in)
+
+    def _is_stored_object_known(
+        self, named: Named, old: Object | None, known: Known | None
+    ) -> bool:
+        """Return whether enough is known of the stored object to validate a change against it."""
         if named.type in (*WORKLOADS, Pod) or self.known.was_written(named.address):
             return True
-        is_old_snapshot = isinstance(old, Service) and not old.spec.type  # it has only the selector
+        # An old snapshot file has only the selector of a Service.
+        is_old_snapshot = isinstance(old, Service) and not old.spec.type
         return known is not None and not (self.snapshot.assumed_nodes or is_old_snapshot)
 
-    def _adopting(self, write: Write, named: Named, method: Method) -> Write:
-        """Create a workload that adopts pods, and replaces them only if its template differs."""
-        old, known = self._orphaned[named.address]
-        proposal, _ = _proposed(
-            named, replace(method, replaces=True), (old, known, FieldOwners()), None
-        )
-        as_new, _ = _proposed(named, method, (None, None, FieldOwners()), None)
-        write = self._judged(write, proposal, as_new)
+    def _recreate_orphaned(self, write: Write, named: Named, method: Method) -> Write:
+        """Create a workload again after its deletion with `--cascade=orphan`.
+
+        It adopts the old pods, and replaces them only if its template differs. So it is stored
+        like an update of the deleted workload, but validated like a new object.
+        """
+        deleted = _StoredObject(*self._orphaned[named.address])
+        as_update, _ = _propose(named, replace(method, replaces=True), deleted, None)
+        as_new, _ = _propose(named, method, _StoredObject(None, None), None)
+        write = self._validate_and_store(write, as_update, as_new)
         if not write.refusals:
             del self._orphaned[named.address]
         return write
 
-    def _judged(self, write: Write, proposal: Proposal, judged: Proposal | None = None) -> Write:
-        """Validate a new version, or another view of it, and store it unless it is refused."""
+    def _validate_and_store(
+        self, write: Write, proposal: Proposal, to_validate: Proposal | None = None
+    ) -> Write:
+        """Validate `proposal`, or `to_validate` in its place, and store it unless it is refused."""
         proposal = proposal.typed(self.snapshot, self.release)
-        judged = proposal if judged is None else judged.typed(self.snapshot, self.release)
-        problems = problems_of(judged, self.snapshot, self.release, self.leaving)
-        if write.is_malformed:  # the other rules have seen the object without those values
+        if to_validate is None:
+            to_validate = proposal
+        else:
+            to_validate = to_validate.typed(self.snapshot, self.release)
+        problems = problems_of(to_validate, self.snapshot, self.release, self.leaving)
+        if write.is_malformed:  # The malformed values were pruned, and would seem to be missing.
             problems = [each for each in problems if each.fault is not ValidationFault.VALUE]
         write = replace(
             write,
@@ -354,17 +429,19 @@ class Server:
         )
         if write.is_compared and not (write.changes_spec or write.changes):
             write = replace(write, new=write.old)
-        if not (self.first.dry_runs is None or write.refusals or write.is_unchanged):
-            write = self._asked(write, proposal)
+        uses_dry_runs = self.first.dry_runs is not None
+        if uses_dry_runs and not (write.refusals or write.is_unchanged):
+            write = self._with_dry_run(write, proposal)
             if not write.refusals:
                 self.touched.add(write.name)
-        return write if write.refusals else self._stored(write, proposal)
+        return write if write.refusals else self._store(write, proposal)
 
-    def _asked(self, write: Write, proposal: Proposal) -> Write:
-        """Return the write with the real server's answer, or with the question for it."""
+    def _with_dry_run(self, write: Write, proposal: Proposal) -> Write:
+        """Return the write with the answer of its dry run, or else with the question to send."""
         if (question := question_for(write, proposal, self.first, self.snapshot)) is None:
             return write
-        question = replace(question, verb="create") if write.name in self.deleted else question
+        if write.name in self.deleted:  # The real server still has the object.
+            question = replace(question, verb="create")
         if (answer := (self.first.dry_runs or {}).get(question.key)) is None:
             return replace(write, dry_run=DryRunResult(question=question))
         admissions = Admission(self.first, self.release), Admission(self.snapshot, self.release)
@@ -372,43 +449,51 @@ class Server:
         return with_answer(write, question, answer, earlier, admissions)
 
     def _earlier_steps(self, write: Write, proposal: Proposal, reply: Reply) -> EarlierSteps:
-        def refuses(cluster: Snapshot) -> bool:
-            return any(each.is_certain for each in problems_of(proposal, cluster, self.release, ()))
+        """Return what the earlier requests have done, which the real server's `reply` ignores."""
 
-        # Admission, which answers Forbidden, reads other objects. Validation does not.
+        def is_refused_in(cluster: Snapshot) -> bool:
+            problems = problems_of(proposal, cluster, self.release, ())
+            return any(problem.is_certain for problem in problems)
+
         name = write.name
-        is_forbidden = reply.is_forbidden
+        was_updated = name in self.touched and name not in self.deleted
+        # Admission, which answers Forbidden, reads other objects. Validation does not.
+        ends_refusal = (
+            reply.is_forbidden and is_refused_in(self.first) and not is_refused_in(self.snapshot)
+        )
         return EarlierSteps(
-            {each for each in self.touched if each != name or write.old is None},
+            {other for other in self.touched if other != name or write.old is None},
             self.deleted,
-            has_changed_object=name in self.touched - self.deleted and self.known.was_written(name),
-            ends_refusal=is_forbidden and refuses(self.first) and not refuses(self.snapshot),
+            has_changed_object=was_updated and self.known.was_written(name),
+            ends_refusal=ends_refusal,
         )
 
-    def _stored(self, write: Write, proposal: Proposal) -> Write:
+    def _store(self, write: Write, proposal: Proposal) -> Write:
+        """Store an accepted write, with the template annotations that the simulation needs."""
         old = proposal.old
         new = write.new
         with_start = partial(
             with_start_in_template, cluster=self.first, is_draft=proposal.may_fill_in
         )
         if isinstance(old, APPLIED) and isinstance(new, Workload):
-            is_hidden = not proposal.is_whole and new.templates == old.templates
-            if is_hidden and (fields := added_to_saved(old, new, self.first)):
+            # The template may change in a field that the snapshot file lacks.
+            may_hide_change = not proposal.is_whole and new.templates == old.templates
+            if may_hide_change and (fields := added_to_saved(old, new, self.first)):
                 new = new.with_template_annotation(CHANGED_FIELDS, fields)
             new = self.revisions.add(old, new, (proposal.before, proposal.after), with_start)
         elif isinstance(new, Workload) and old is None:
             new = with_start(new)
         elif isinstance(new, PodOwner) and new.runs_on_schedule:
             new = with_marked_template(new, proposal, self.first)
-        is_rolled_out = isinstance(new, Workload) and (
+        has_new_template = isinstance(new, Workload) and (
             old is None or templates_of(old) != new.templates
         )
-        if isinstance(new, Workload) and is_rolled_out and write.dry_run.is_accepted:
+        if isinstance(new, Workload) and has_new_template and write.dry_run.is_accepted:
             new = with_real_pod(new, write.dry_run)
-        of_pods = (
+        pod_problems = (
             each for each in write.problems if each.fault is ValidationFault.OF_PODS and each.path
         )
-        if isinstance(new, PodOwner) and (invalid := next(of_pods, None)):
+        if isinstance(new, PodOwner) and (invalid := next(pod_problems, None)):
             new = new.with_template_annotation(INVALID_POD, invalid.message)
         self.known.store(write.name, Known(proposal.after, proposal.is_whole))
         if new is not None:
@@ -416,14 +501,28 @@ class Server:
         return replace(write, new=new)
 
 
-def _proposed(
-    named: Named,
-    method: Method,
-    stored: tuple[Object | None, Known | None, FieldOwners],
-    last: Value | None,
+def _writable_part(manifest: Value, named: Named) -> Value:
+    """Return a manifest without the metadata and the status that only the server sets."""
+    all_metadata = manifest.get("metadata") or {}
+    metadata = {key: all_metadata[key] for key in WRITABLE if key in all_metadata}
+    metadata["name"] = named.name
+    if namespace := named.address.namespace:
+        metadata["namespace"] = namespace
+    writable = manifest | {"metadata": metadata}
+    if named.type is not Node:  # A Node is created with its status, which has its capacity.
+        writable.pop("status", None)
+    return writable
+
+
+def _propose(
+    named: Named, method: Method, stored: _StoredObject, last: Value | None
 ) -> tuple[Proposal, ManifestToApply | None]:
-    """Return the version that a manifest makes of an object, and the apply if it is an update."""
-    (old, known, owners), manifest = stored, dict(named.manifest or {})
+    """Return the new version that a manifest makes of an object, and the merge that led to it.
+
+    The merge is None if there is no stored object. `last` is the manifest that was applied last.
+    """
+    old, known, owners = stored
+    manifest = dict(named.manifest or {})
     proposal = Proposal(named=named, after=manifest, method=method, last=last)
     apply = None
     if known is not None:
@@ -432,7 +531,7 @@ def _proposed(
         )
         proposal = replace(
             proposal,
-            after=apply.merged(_comparable(manifest, old, known, last)),
+            after=apply.merged(_mergeable_part(manifest, old, known, last)),
             before=known.document,
             old=old,
             last=last,
@@ -447,27 +546,29 @@ def _proposed(
     return replace(proposal, after=after), apply
 
 
-def _comparable(manifest: Value, old: Object | None, known: Known, last: Value | None) -> Value:
+def _mergeable_part(manifest: Value, old: Object | None, known: Known, last: Value | None) -> Value:
     """Return the part of a manifest that can be merged into what is known of the object."""
     if isinstance(old, Pod) and last is not None and last.get("spec") == manifest.get("spec"):
-        return manifest | {"spec": known.document.get("spec")}  # admission has added to it
+        # Keep the stored spec, to which admission has added values.
+        return manifest | {"spec": known.document.get("spec")}
     if known.is_whole or not isinstance(old, APPLIED):
         return manifest
     spec = as_saved(as_stated(manifest, type(old)), manifest.get("spec") or {}, old)
     return manifest | {"spec": spec}
 
 
-def _add_saved(spec: Value, saved: Value) -> None:
-    """Add the fields that a snapshot has only in an annotation, so that an edit can meet them."""
-    for name, part in saved.items():
+def _add_saved_fields(spec: Value, saved: Value) -> None:
+    """Add the fields in `saved` to a pod spec or a container, so that an edit can find them."""
+    for name, saved_value in saved.items():
         if name in ("containers", "initContainers"):
-            by_name = {each.get("name"): each for each in part}
+            saved_by_name = {entry.get("name"): entry for entry in saved_value}
             for container in spec.get(name) or ():
-                _add_saved(container, by_name.get(container.get("name"), {}))
-        elif isinstance(spec.setdefault(name, part), dict):
-            spec[name] = part | spec[name]
+                _add_saved_fields(container, saved_by_name.get(container.get("name"), {}))
+        elif isinstance(spec.setdefault(name, saved_value), dict):
+            spec[name] = saved_value | spec[name]
 
 
 def _with_wrong_type(write: Write, error: WrongTypeError) -> Write:
+    """Return the write as refused, because its object cannot be converted to the typed form."""
     refusal = InvalidField("", str(error), fault=ValidationFault.VALUE)
     return replace(write, problems=write.problems or (refusal,), is_malformed=True)

@@ -1,4 +1,9 @@
-"""The refusal of changed fields in the spec of a claim or a Service."""
+"""Refusals of changes to immutable fields in the spec of a PersistentVolumeClaim or a Service.
+
+In these two kinds, the cluster fills in fields that a manifest omits, such as `clusterIP`. If only
+the previous manifest is known, and the new one adds such a field, kschedx cannot tell whether the
+value changes. The refusal is then marked as uncertain.
+"""
 
 from collections.abc import Iterator
 from typing import Any, Final
@@ -7,33 +12,35 @@ from kschedx.base.record import Record
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.validation import IMMUTABLE, InvalidField, RefusalAdvice, shown
 
-_FILLED_IN: Final = frozenset(
+_SET_BY_CLUSTER: Final = frozenset(
     {"storageClassName", "volumeName"}
     | {"clusterIP", "healthCheckNodePort", "ipFamilies", "loadBalancerClass"}
 )
 """The fields that the cluster may set if a manifest does not."""
 MAYBE_DROPPED: Final = "cannot be removed, and only --base or a new snapshot shows if it was set"
+"""The message for an immutable field that a manifest omits and an earlier one may have set."""
 
 
 class SpecChange(Record):
-    """An object before and after its manifest is applied."""
+    """A typed claim or Service before and after a request. `old` is None for a new object."""
 
     old: Any
     new: Any
     is_stored: bool
-    """Whether `old` is what the cluster has.
-
-    Otherwise it lacks the values that the cluster sets.
-    """
+    """Whether `old` is the cluster's object. Otherwise it is the previous manifest."""
 
     def changes(self, remedy: RefusalAdvice, *names: str) -> Iterator[InvalidField]:
-        """Yield a refusal for each of these fields of the spec that changes."""
+        """Yield a refusal with this `remedy` for each of the named spec fields that changes."""
         old = as_document(self.old.spec)
         new = as_document(self.new.spec)
         for name in names:
-            if old.get(name) != new.get(name):
-                field = InvalidField.changed(("spec", name), old.get(name), new.get(name), remedy)
-                if name in _FILLED_IN and name not in old and not self.is_stored:
-                    why = f"{IMMUTABLE}, and it is not known whether it is {shown(new[name])} now"
-                    field = InvalidField(field.field, why, is_certain=False)
-                yield field
+            if old.get(name) == new.get(name):
+                continue
+            refusal = InvalidField.changed(("spec", name), old.get(name), new.get(name), remedy)
+            is_old_value_unknown = (
+                name in _SET_BY_CLUSTER and name not in old and not self.is_stored
+            )
+            if is_old_value_unknown:
+                why = f"{IMMUTABLE}, and it is not known whether it is {shown(new[name])} now"
+                refusal = InvalidField(refusal.field, why, is_certain=False)
+            yield refusal

@@ -1,4 +1,11 @@
-"""The one validation of a write: its fields, its kind's own rules, the stored object, admission.
+"""Collects all reasons why the API server would refuse a write.
+
+`problems_of` runs the checks one after the other: changes to immutable fields, the rules that
+kschedx's own types implement, conflicts with other objects and quotas, and the tables of rules for
+single fields. An invalid value that the stored object has too is not reported.
+
+A problem with the fault `OF_PODS` does not stop the write: the server accepts the workload, and
+then refuses its pods.
 
 Differences: webhooks and admission policies are not asked, and of a custom kind without a type in
 kschedx only the metadata is looked at.
@@ -32,7 +39,7 @@ from kschedx.replay.apiserver.immutable_fields import refused_changes
 from kschedx.replay.apiserver.immutable_workloads import immutable_in_pod, immutable_in_workload
 from kschedx.replay.apiserver.label_keys import invalid_label_keys
 from kschedx.replay.apiserver.proposal import Proposal
-from kschedx.replay.apiserver.rules import RuleViolation
+from kschedx.replay.apiserver.rules import RuleViolation, Steps
 from kschedx.replay.apiserver.services import (
     needs_dual_stack,
     over_service_quota,
@@ -41,20 +48,26 @@ from kschedx.replay.apiserver.services import (
 )
 from kschedx.replay.apiserver.write import schema_in
 
-_VALIDATES_SETS: Final = 34
-"""The first release that validates the templates of a StatefulSet."""
-_LONGEST_SET_NAME: Final = 52
-"""The label controller-revision-hash has the name and a hash, in at most 63 characters."""
+_VALIDATES_STATEFUL_SET_TEMPLATES: Final = 34
+"""The first minor version of Kubernetes that validates the templates of a StatefulSet."""
+_MAX_STATEFUL_SET_NAME: Final = 52
+"""The longest name that fits, with a hash, into the pod label controller-revision-hash.
+
+A label's value has at most 63 characters.
+"""
 _PLACEHOLDER: Final = lazy_compile(
     r"\$[{(A-Z]|[{#]\{|__[A-Z0-9_]{1,99}__|<(path:[^>]{1,999}|[\w. -]{1,99})>|ENC\[|ref\+\w{1,20}://"
 )
-"""What envsubst, Flux, templates, sed, Argo CD's Vault plugin, SOPS and vals replace."""
+"""A pattern for the variables and encrypted values that a pipeline replaces before it applies.
+
+It covers envsubst, Flux, templates, sed, Argo CD's Vault plugin, SOPS and vals.
+"""
 
 
 def as_invalid(
     problem: RuleViolation, fault: ValidationFault = ValidationFault.VALUE
 ) -> InvalidField:
-    """Return a problem of one field as a refusal."""
+    """Convert the violation of a rule to a refusal."""
     return InvalidField(
         format_path(problem.steps),
         problem.why,
@@ -66,13 +79,13 @@ def as_invalid(
 
 
 def is_placeholder(value: Any) -> bool:
-    """Return whether a value holds a variable, or is encrypted."""
+    """Return whether a value holds a variable such as ${TAG}, or is encrypted."""
     return bool(_PLACEHOLDER.search(str(value)))
 
 
 def placeholders_in(value: Any) -> set[str]:
-    """Return the variables in a value, or the characters with which they begin."""
-    return {found[0] for found in _PLACEHOLDER.finditer(str(value))}
+    """Return the variables in a value. For some, such as ${TAG}, this is only their start: "${"."""
+    return {match[0] for match in _PLACEHOLDER.finditer(str(value))}
 
 
 def problems_of(
@@ -82,46 +95,66 @@ def problems_of(
 
     `leaving` are the objects that the tool may delete before it writes this one.
     """
-    found = list(_of_update(proposal, cluster, release))
-    if (new := proposal.new) is not None:
-        found += _of_kind(proposal, new, release, is_refused=bool(found))
+    new = proposal.new
+    problems = list(_update_problems(proposal, cluster, release))
+    if new is not None:
+        problems += _typed_field_problems(proposal, new, release, is_refused=bool(problems))
     if isinstance(new, Service):
-        found += taken_node_ports(new, cluster, leaving)
-        found += over_service_quota(new, proposal.after, cluster, leaving)
-        found += needs_dual_stack(proposal, cluster)
+        problems += taken_node_ports(new, cluster, leaving)
+        problems += over_service_quota(new, proposal.after, cluster, leaving)
+        problems += needs_dual_stack(proposal, cluster)
     if new is not None and proposal.before is None:
-        found += _of_admission(new, cluster)
-    is_new_set = isinstance(new, Workload) and new.has_ordinals and proposal.before is None
-    if new and is_new_set and len(new.name) > _LONGEST_SET_NAME and not is_placeholder(new.name):
-        why = f"has more than {_LONGEST_SET_NAME} characters, too many for the labels of its pods"
-        found.append(
-            InvalidField(
-                "metadata.name", why, path=("metadata", "name"), fault=ValidationFault.OF_PODS
-            )
-        )
-    found += invalid_label_keys(proposal, release)
-    said = {each.field for each in found}
-    for problem in _of_fields(proposal, release):
-        if said.isdisjoint(
-            format_path(problem.steps[:n]) for n in range(2, len(problem.steps) + 1)
-        ):
-            found.append(as_invalid(problem))
-    if proposal.after.get("kind") == StatefulSet.kind_name and not release.since(_VALIDATES_SETS):
+        problems += _admission_problems(new, cluster)
+        problems += _name_too_long_for_pods(new)
+    problems += invalid_label_keys(proposal, release)
+
+    # Add the violations from the tables, unless the field or one around it is reported already.
+    reported_fields = {problem.field for problem in problems}
+    for violation in _rule_violations(proposal, release):
+        steps = violation.steps
+        enclosing_fields = (format_path(steps[:length]) for length in range(2, len(steps) + 1))
+        if reported_fields.isdisjoint(enclosing_fields):
+            problems.append(as_invalid(violation))
+
+    is_stateful_set = proposal.after.get("kind") == StatefulSet.kind_name
+    if is_stateful_set and not release.since(_VALIDATES_STATEFUL_SET_TEMPLATES):
+        # An older server accepts invalid templates, and refuses only the pods and claims.
         return [
-            replace(each, fault=ValidationFault.OF_PODS) if _is_of_pods(each) else each
-            for each in found
+            replace(problem, fault=ValidationFault.OF_PODS)
+            if _is_in_pod_or_claim_template(problem)
+            else problem
+            for problem in problems
         ]
-    return found
+    return problems
 
 
-def _is_of_pods(invalid: InvalidField) -> bool:
+def _name_too_long_for_pods(item: Object) -> Iterator[InvalidField]:
+    """Yield a problem if a StatefulSet, or a similar workload, cannot label its pods."""
+    if not (isinstance(item, Workload) and item.has_ordinals):
+        return
+    if len(item.name) > _MAX_STATEFUL_SET_NAME and not is_placeholder(item.name):
+        yield InvalidField(
+            "metadata.name",
+            f"has more than {_MAX_STATEFUL_SET_NAME} characters, "
+            "too many for the labels of its pods",
+            path=("metadata", "name"),
+            fault=ValidationFault.OF_PODS,
+        )
+
+
+def _is_in_pod_or_claim_template(invalid: InvalidField) -> bool:
+    """Return whether a StatefulSet's problem is one that an older server finds only in its pods."""
     if invalid.fault is not ValidationFault.VALUE:
         return invalid.fault is ValidationFault.RESOURCES
     is_in_pod = invalid.field.startswith(("spec.template.spec", "spec.volumeClaimTemplates"))
+    # Every release refuses activeDeadlineSeconds in the StatefulSet itself.
     return is_in_pod and invalid.field != "spec.template.spec.activeDeadlineSeconds"
 
 
-def _of_update(proposal: Proposal, cluster: Snapshot, release: Release) -> Iterator[InvalidField]:
+def _update_problems(
+    proposal: Proposal, cluster: Snapshot, release: Release
+) -> Iterator[InvalidField]:
+    """Yield the refused changes to an existing object, and the problems of a claim or a Service."""
     old = proposal.old
     new = proposal.new
     if old is not None and proposal.update is not None:
@@ -141,23 +174,27 @@ def _of_update(proposal: Proposal, cluster: Snapshot, release: Release) -> Itera
         yield from refused_in_service(proposal)
 
 
-def _of_kind(
+def _typed_field_problems(
     proposal: Proposal, new: Object, release: Release, *, is_refused: bool
 ) -> Iterator[InvalidField]:
-    """Yield what the rules in a kind's own type refuse, unless the stored object breaks them."""
+    """Yield the problems in the typed object `new`, except those that the stored object has too.
+
+    `is_refused` says whether the update has been found to be refused already.
+    """
     old = proposal.old if proposal.is_stored else None
     if isinstance(new, Workload):
         yield from new.validate_gates(release, old)
     if is_refused and isinstance(new, Workload) and proposal.manifest is not None:
-        new = as_typed(proposal.manifest, type(new), release)  # recreated, it has no other field
-    known = set(invalid_settings(old)) if old else set()
-    yield from (each for each in invalid_settings(new) if each not in known)
+        # The workload has to be recreated, and then has only the fields of its manifest.
+        new = as_typed(proposal.manifest, type(new), release)
+    old_problems = set(invalid_settings(old)) if old else set()
+    yield from (problem for problem in invalid_settings(new) if problem not in old_problems)
 
 
 def invalid_settings(item: Object) -> Iterator[InvalidField]:
     """Yield the invalid values among the fields that kschedx has a type for."""
-    spec = item.spec if isinstance(item, PodDisruptionBudget) else None
-    if spec and None not in (spec.min_available, spec.max_unavailable):
+    budget_spec = item.spec if isinstance(item, PodDisruptionBudget) else None
+    if budget_spec and None not in (budget_spec.min_available, budget_spec.max_unavailable):
         yield InvalidField("spec.maxUnavailable", "cannot be set beside minAvailable")
     if isinstance(item, Scalable) and item.replicas < 0:
         yield InvalidField("spec.replicas", "must not be negative")
@@ -169,54 +206,80 @@ def invalid_settings(item: Object) -> Iterator[InvalidField]:
             yield InvalidField("", refusal.message, fault=ValidationFault.RESOURCES)
 
 
-def _of_fields(proposal: Proposal, release: Release) -> Iterator[RuleViolation]:
-    """Yield the first problem of each field, unless the stored object has it too."""
-    from kschedx.replay.apiserver.broken_rules import broken_rules  # `why --with` needs no table
+def _rule_violations(proposal: Proposal, release: Release) -> Iterator[RuleViolation]:
+    """Yield the first violation of the rule tables in each field, unless the old version has it."""
+    # Validate the merged object only if it is complete. The remains of a partly known object would
+    # add problems of their own, so otherwise validate only the manifest.
+    checks_merged = (
+        proposal.manifest is None
+        or proposal.before is None
+        or (proposal.is_whole and proposal.is_stored)
+    )
+    document = proposal.after if checks_merged else proposal.manifest or {}
+    violations = _violations_in(document, release)
+    old_violations: set[tuple[Steps, str]] = set()
+    if violations and checks_merged and proposal.before:
+        old_violations = {(old.steps, old.why) for old in _violations_in(proposal.before, release)}
 
-    def broken_in(document: Value, minor: int) -> list[RuleViolation]:
-        return [each for _, each in broken_rules(document, schema_in(document), minor)]
-
-    def problems(document: Value) -> list[RuleViolation]:
-        """If the release is not known, return only what the oldest and the newest refuse too."""
-        found = broken_in(document, release.minor)
-        for minor in (OLDEST, NEWEST) if release.is_assumed and found else ():
-            fields = {each.steps for each in broken_in(document, minor)}
-            found = [each for each in found if each.steps in fields]
-        return found
-
-    # What is left of a partly known object would add problems of its own to those of a manifest.
-    is_merged = proposal.manifest is None or (proposal.is_whole and proposal.is_stored)
-    is_merged |= proposal.before is None
-    found = problems(proposal.after if is_merged else proposal.manifest or {})
-    known = problems(proposal.before) if found and is_merged and proposal.before else []
-    seen = {(each.steps, each.why) for each in known}
-    fields = set()
-    for problem in found:
-        if problem.is_absence and not proposal.has_all_fields:
+    reported_paths = set()
+    for violation in violations:
+        if violation.is_absence and not proposal.has_all_fields:
             continue
-        if proposal.may_fill_in and is_placeholder(problem.subject):
+        if proposal.may_fill_in and is_placeholder(violation.subject):
             continue
-        if (problem.steps, problem.why) not in seen and problem.steps not in fields:
-            fields.add(problem.steps)
-            yield problem
+        is_new = (violation.steps, violation.why) not in old_violations
+        if is_new and violation.steps not in reported_paths:
+            reported_paths.add(violation.steps)
+            yield violation
 
 
-def _of_admission(item: Object, cluster: Snapshot) -> Iterator[InvalidField]:
-    """Yield why a new object is refused beside those of the cluster."""
-    invalid = InvalidField("metadata.name", "", fault=ValidationFault.VALUE)
+def _violations_in(document: Value, release: Release) -> list[RuleViolation]:
+    """Return the violations of the rule tables in a document.
+
+    If the release is only assumed, return those whose fields the oldest and the newest supported
+    release refuse too.
+    """
+    # The import is local because some commands, such as `why --with`, never need the tables.
+    from kschedx.replay.apiserver.broken_rules import broken_rules
+
+    def violations_in_release(minor: int) -> list[RuleViolation]:
+        return [violation for _, violation in broken_rules(document, schema_in(document), minor)]
+
+    violations = violations_in_release(release.minor)
+    if release.is_assumed and violations:
+        for minor in (OLDEST, NEWEST):
+            refused_paths = {violation.steps for violation in violations_in_release(minor)}
+            violations = [violation for violation in violations if violation.steps in refused_paths]
+    return violations
+
+
+def _admission_problems(item: Object, cluster: Snapshot) -> Iterator[InvalidField]:
+    """Yield why a new object is refused as a PriorityClass, or by a quota on object counts."""
     if isinstance(item, PriorityClass):
-        if item.name.startswith("system-") and item.name not in SYSTEM_PRIORITIES:
-            yield replace(invalid, why="must not begin with system-, which is reserved")
-        for other in cluster.all(PriorityClass).values() if item.global_default else ():
-            if other.global_default:
-                why = f"cannot be true: PriorityClass {other.name} is the default already"
-                yield replace(invalid, field="globalDefault", why=why)
+        yield from _priority_class_problems(item, cluster)
     kind = BY_TYPE[type(item)]
-    names = f"count/{kind.plural}.{kind.groups[0]}".rstrip("."), kind.plural
-    quotas = cluster.in_namespace(ResourceQuota, item.namespace).values()
-    for quota in quotas if kind.namespaced and not isinstance(item, Pod) else ():
+    if not kind.namespaced or isinstance(item, Pod):
+        return
+    # A quota can count objects as "count/deployments.apps", or for some kinds as just "services".
+    resources = f"count/{kind.plural}.{kind.groups[0]}".rstrip("."), kind.plural
+    for quota in cluster.in_namespace(ResourceQuota, item.namespace).values():
         count = len(cluster.in_namespace(kind.type, item.namespace))
-        for name in filter(quota.spec.hard.__contains__, names):
-            if to_milli(count) >= to_milli(limit := quota.spec.hard[name]):
+        for resource in resources:
+            if resource not in quota.spec.hard:
+                continue
+            limit = quota.spec.hard[resource]
+            if to_milli(count) >= to_milli(limit):
                 why = f"ResourceQuota {quota.name} allows only {limit} {kind.plural}"
-                yield replace(invalid, field="", why=why)
+                yield InvalidField("", why, fault=ValidationFault.VALUE)
+
+
+def _priority_class_problems(item: PriorityClass, cluster: Snapshot) -> Iterator[InvalidField]:
+    if item.name.startswith("system-") and item.name not in SYSTEM_PRIORITIES:
+        why = "must not begin with system-, which is reserved"
+        yield InvalidField("metadata.name", why, fault=ValidationFault.VALUE)
+    if not item.global_default:
+        return
+    for other in cluster.all(PriorityClass).values():
+        if other.global_default:
+            why = f"cannot be true: PriorityClass {other.name} is the default already"
+            yield InvalidField("globalDefault", why, fault=ValidationFault.VALUE)

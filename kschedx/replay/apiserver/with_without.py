@@ -1,4 +1,8 @@
-"""`--with` and `--without`: objects that are put into a snapshot or taken out as they are."""
+"""The options `--with` and `--without`, which add objects to a snapshot or remove them.
+
+They let a user ask "what if?", as in "would the pod run with this new node?". An added object
+replaces any stored one with its name. Unlike an apply, this does not merge or validate anything.
+"""
 
 from collections.abc import Sequence
 
@@ -41,8 +45,8 @@ def apply_with_without(  # noqa: PLR0913 - each is an option
         snapshot = _with_added(snapshot, added)
     for kind, key in without:
         if snapshot.get(kind, key) is None:
-            similar = closest_names(key, snapshot.all(kind), 1)
-            similar = [full_name(snapshot.all(kind)[each]) for each in similar]
+            similar_keys = closest_names(key, snapshot.all(kind), 1)
+            similar = [full_name(snapshot.all(kind)[similar_key]) for similar_key in similar_keys]
             raise KschedxError(
                 "no-such-object",
                 f"cannot remove {kind.kind_name} {key}: not found",
@@ -55,7 +59,9 @@ def apply_with_without(  # noqa: PLR0913 - each is an option
 
 
 def _with_added(snapshot: Snapshot, added: Snapshot) -> Snapshot:
-    from kschedx.replay.apiserver.server import Server  # most answers write nothing
+    """Return the snapshot with the objects, notes and warnings of `added`."""
+    # The import is local for a fast start: most commands write no object.
+    from kschedx.replay.apiserver.server import Server
 
     server = Server(snapshot, Release())
     server.put(added)
@@ -68,7 +74,11 @@ def _with_added(snapshot: Snapshot, added: Snapshot) -> Snapshot:
 
 
 def _require_templates(added: Snapshot) -> None:
-    """Raise KschedxError for a patch, whose empty pods would fit anywhere."""
+    """Raise KschedxError if an added workload has no containers.
+
+    Such a file is probably a patch. It would replace the whole workload, whose empty pods would
+    then fit anywhere.
+    """
     for kind in (Deployment, StatefulSet, DaemonSet):
         for key, item in added.all(kind).items():
             if not item.template.spec.containers:

@@ -1,11 +1,12 @@
-"""What a new spec changes in a stored workload.
+"""What a new spec changes in a stored workload, and above all whether its pod template changes.
 
 All fields matter here, even those that scheduling ignores. For example, a changed environment
-variable starts a rollout. A file from `kschedx snapshot` lacks such fields. Changes to them are
-then found by comparing the manifest with the previously applied one.
+variable starts a rollout. A file from `kschedx snapshot` lacks such fields; "saved" below means
+reduced to the fields that such a file has. Changes to the others are then found by comparing the
+manifest with the previously applied one.
 """
 
-from typing import Any, Final, cast
+from typing import Any, Final, NamedTuple, cast
 
 from kschedx.base.record import Record, field, replace
 from kschedx.base.words import join_names
@@ -27,7 +28,17 @@ from kschedx.model.snapshot.snapshot import Snapshot
 _SAVED_LATER: Final = frozenset(
     {"activeDeadlineSeconds", "backoffLimitPerIndex", "podFailurePolicy"}
 )
-"""The fields of a Job that were added to snapshots together with `START`, or earlier."""
+"""The fields of a Job that older snapshot files may lack.
+
+A workload that has the annotation `START` is from a file that is new enough to have them.
+"""
+
+
+class _ChangedFields(NamedTuple):
+    """The names of the fields that differ between two specs of a workload."""
+
+    outside_template: set[str]
+    in_template: set[str]
 
 
 class Update(Record):
@@ -49,9 +60,10 @@ class Update(Record):
 
 
 def update_of(before: Object, live: Value, spec: Value, release: Release) -> Update:
-    """Return the update that gives a workload a new spec in place of `live`."""
+    """Return the update of the workload `before` from its stored spec `live` to `spec`."""
     after: Any = apply_defaults(convert({"spec": spec}, type(before)), release)
-    return _update(before, after.spec, _changes(before, live, spec), ((live, spec),), spec)
+    changed = _compare_specs(before, live, spec)
+    return _build_update(before, after.spec, changed, ((live, spec),), spec)
 
 
 def update_of_saved(
@@ -61,48 +73,63 @@ def update_of_saved(
     cluster: Snapshot,
     release: Release,
 ) -> Update:
-    """Return the update of a workload of which a snapshot has only some fields.
+    """Return the update of a workload of which a snapshot file has only some fields.
 
-    `spec` is the merged spec with those fields, and `manifests` are the last spec and the new one.
+    `spec` is the merged spec, with those fields. `manifests` has the spec of the last manifest, or
+    None if that is unknown, and the spec of the new manifest.
     """
 
-    def saved(*items: Object) -> tuple[Value, Value]:
-        old, new = map(apply_older_allow_list, items) if cluster.lacks_switches else items
+    def saved_specs(old: Object, new: Object) -> tuple[Value, Value]:
+        if cluster.lacks_switches:  # The file is from an older kschedx, which saved less.
+            old = apply_older_allow_list(old)
+            new = apply_older_allow_list(new)
         return _saved_spec(old), _saved_spec(new)
 
     kind = type(before)
-    (last, stated) = manifests
+    last_spec, manifest_spec = manifests
     after: Any = apply_allow_list(apply_defaults(convert({"spec": spec}, kind), release))
-    specs = [saved(before, after)]
-    fields, inner = _changes(before, *specs[0])
-    if last is not None:
-        specs.append((last, stated))
-        all_fields, all_inner = _changes(before, last, stated)
-        seen, seen_inner = _changes(
-            before, *saved(*(convert({"spec": s}, kind) for s in manifests))
-        )
+    stored_and_merged = saved_specs(before, after)
+    compared_specs = [stored_and_merged]
+    changed = _compare_specs(before, *stored_and_merged)
+
+    if last_spec is not None:
+        # The saved fields were compared with the stored workload, which is more reliable. So add
+        # only those differences between the manifests that do not show in their saved fields.
+        compared_specs.append((last_spec, manifest_spec))
+        in_manifests = _compare_specs(before, last_spec, manifest_spec)
+        last_workload = convert({"spec": last_spec}, kind)
+        new_workload = convert({"spec": manifest_spec}, kind)
+        in_saved = _compare_specs(before, *saved_specs(last_workload, new_workload))
+        covered = in_saved.outside_template
         if START not in before.metadata.annotations:
-            seen -= _SAVED_LATER  # `as_saved` has left them out
-        fields = fields | (all_fields - seen)
-        inner = inner | (all_inner - seen_inner)
-    return _update(before, after.spec, (fields, inner), tuple(specs), stated)
+            covered = covered - _SAVED_LATER  # `as_saved` has left these out of the merged spec.
+        changed = _ChangedFields(
+            changed.outside_template | (in_manifests.outside_template - covered),
+            changed.in_template | (in_manifests.in_template - in_saved.in_template),
+        )
+    return _build_update(before, after.spec, changed, tuple(compared_specs), manifest_spec)
 
 
-def _update(
+def _build_update(
     before: Object,
-    spec: Any,
-    changed: tuple[set[str], set[str]],
-    specs: tuple[tuple[Value, Value], ...],
-    stated: Value,
+    typed_spec: Any,
+    changed: _ChangedFields,
+    compared_specs: tuple[tuple[Value, Value], ...],
+    manifest_spec: Value,
 ) -> Update:
-    fields = changed[0]
-    names = tuple(sorted(changed[1]))
-    fields = fields | {"template"} if names else fields
-    return Update(_with_spec(before, spec, names), frozenset(fields), names, specs, stated)
+    template_fields = tuple(sorted(changed.in_template))
+    fields = changed.outside_template
+    if template_fields:
+        fields = fields | {"template"}
+    item = _with_spec(before, typed_spec, template_fields)
+    return Update(item, frozenset(fields), template_fields, compared_specs, manifest_spec)
 
 
 def as_saved(manifest: Object, stated: Value, stored: Object) -> Value:
-    """Return a manifest's spec with only the fields that a saved snapshot can be compared with."""
+    """Return a manifest's spec with only the fields that a snapshot file has for `stored`.
+
+    `manifest` is the typed workload, and `stated` is its spec as it is written.
+    """
     spec: Value = _with_empty_fields(_saved_spec(manifest), stated)
     if START not in stored.metadata.annotations:  # older snapshots lack these, or parts of them
         return {name: part for name, part in spec.items() if name not in _SAVED_LATER}
@@ -124,37 +151,36 @@ def _with_empty_fields(saved: Any, stated: Any) -> Any:
         return list(map(_with_empty_fields, saved, stated))
     if not isinstance(stated, dict) or not isinstance(saved, dict):
         return saved
-    found = dict(saved)
-    for name, part in stated.items():
-        if name in saved and part is not None:
-            found[name] = _with_empty_fields(saved[name], part)
-        elif not part:
-            found[name] = part
-        elif inner := _with_empty_fields({}, part):
-            found[name] = inner
-    return found
+    restored = dict(saved)
+    for name, stated_value in stated.items():
+        if name in saved and stated_value is not None:
+            restored[name] = _with_empty_fields(saved[name], stated_value)
+        elif not stated_value:
+            restored[name] = stated_value
+        elif nested_empty_fields := _with_empty_fields({}, stated_value):
+            restored[name] = nested_empty_fields
+    return restored
 
 
-def _changes(item: Object, old: Value, new: Value) -> tuple[set[str], set[str]]:
-    """Return the fields that differ between two specs of a workload.
+def _compare_specs(item: Object, old: Value, new: Value) -> _ChangedFields:
+    """Return the fields that differ between two specs of the workload `item`."""
+    # A Deployment compares quantities by amount. For a StatefulSet, 1Gi differs from 1073741824.
+    compares_amounts = isinstance(item, Workload) and item.compares_amounts
+    normalize_quantity = to_nano if compares_amounts else canonical_quantity
+    template_paths = item.template_paths if isinstance(item, Workload) else Workload.template_paths
+    in_template: set[str] = set()
+    for path in template_paths:
+        in_template.update(
+            changed_fields(_template_at(old, path), _template_at(new, path), normalize_quantity)
+        )
+    old_spec = normalize_spec(old)
+    new_spec = normalize_spec(new)
+    names = (old_spec.keys() | new_spec.keys()) - {"template"}
+    outside_template = {name for name in names if old_spec.get(name) != new_spec.get(name)}
+    return _ChangedFields(outside_template, in_template)
 
-    The result is a pair: the fields outside the pod template, and the fields inside it.
-    """
-    quantity = (
-        to_nano if isinstance(item, Workload) and item.compares_amounts else canonical_quantity
-    )
-    inner = {
-        name
-        for path in (item if isinstance(item, Workload) else Workload).template_paths
-        for name in changed_fields(_below(old, path), _below(new, path), quantity)
-    }
-    one = normalize_spec(old)
-    other = normalize_spec(new)
-    names = (one.keys() | other.keys()) - {"template"}
-    return {name for name in names if one.get(name) != other.get(name)}, inner
 
-
-def _below(spec: Any, path: tuple[str, ...]) -> Value:
+def _template_at(spec: Any, path: tuple[str, ...]) -> Value:
     for name in path:
         spec = spec.get(name) or {}
     return cast("Value", spec)
@@ -170,7 +196,9 @@ def _with_spec(before: Any, spec: Any, template_fields: tuple[str, ...]) -> Obje
         if not template_fields:
             item = item.with_templates_of(before)
         elif [*map(as_written, item.templates)] == [*map(as_written, before.templates)]:
+            # Only fields that the typed template lacks have changed, so mark it as different.
             item = item.with_template_annotation(CHANGED_FIELDS, join_names(template_fields))
+        # OpenKruise can update a pod in place, but only for some fields, such as the image.
         if item.pod_update_policy in IN_PLACE and not IN_PLACE_FIELDS.issuperset(template_fields):
             item = item.with_template_annotation(UNSEEN_CHANGE, "true")
     result: Object = before if item.spec == before.spec else item

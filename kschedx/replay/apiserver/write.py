@@ -1,4 +1,10 @@
-"""Write: what one request makes of one object."""
+"""`Write`: the result of one request to the simulated API server.
+
+It says what a request, such as applying one manifest, makes of one object: the old and the new
+version, the fields that change, and why the server refuses it, if it does. The versions come in two
+forms. `old` and `new` are typed objects with only the fields that kschedx reads, and `before` and
+`after` are plain JSON values with all known fields.
+"""
 
 from collections.abc import Callable
 from typing import Any
@@ -19,23 +25,31 @@ from kschedx.replay.apiserver.named import Named
 
 
 class DryRunResult(Record):
-    """What the real server says to a write, apart from a refusal of the object."""
+    """The result of trying a write on the real server with `--dry-run=server`.
+
+    A refusal of the object itself is not here, but in `Write.problems`. For a workload, a pod of
+    its template may have been tried too.
+    """
 
     is_accepted: bool = False
     doubt: str = ""
-    """A clause on why its reply is no answer."""
+    """A clause on why the server's reply does not settle whether the write works; else empty."""
     warnings: tuple[str, ...] = ()
     pod_refusal: str = ""
+    """A clause on why the server refuses the workload's pod; else empty."""
     pod_codes: frozenset[str] = frozenset()
-    """The codes with which the replay would report what the server says against its pod."""
+    """The codes under which kschedx's own model would report the server's refusal of the pod."""
     is_pod_untested: bool = False
-    """Whether its pod was refused for a reason that an earlier step takes away."""
+    """Whether the pod was refused for a reason that an earlier step of the change takes away."""
     confirmation: str = ""
-    """A clause on a refusal of its pod that the replay finds too. It is then no `pod_refusal`."""
+    """A clause on a refusal of the pod that kschedx's own model finds too; else empty.
+
+    Such a refusal is not repeated in `pod_refusal`.
+    """
     pod: Pod | None = None
-    """A new pod of the workload, as admission has left it."""
+    """A new pod of the workload, with the changes that admission has made to it."""
     question: Any = None
-    """The `DryRunQuestion`, if it has not been sent."""
+    """The `DryRunQuestion` that still has to be sent; None if there is none."""
 
 
 class Write(Record):
@@ -43,17 +57,18 @@ class Write(Record):
 
     old: Object | None
     new: Object | None
-    """The object in its type. It is None if it does not exist, or if snapshots lack its kind."""
+    """The typed object after the request; None if it is deleted or snapshots lack its kind."""
     named: Named | None = None
     """The object that was asked for, with the manifest if the request had one."""
     before: Value | None = None
     after: Value | None = None
-    """The object with all fields that are known; None if nothing is, or if it does not exist."""
+    """The object after the request, with all known fields; None if it is deleted or not known."""
     compare: Callable[[], tuple[FieldChange, ...]] = tuple
+    """A function that computes `changes`, so that the comparison runs only if it is needed."""
     is_compared: bool = False
     """Whether all fields were compared, with the stored object or with its last manifest."""
     problems: tuple[InvalidField, ...] = ()
-    """Why the server refuses it, or may do so."""
+    """The reasons why the server refuses the request or the workload's pods, or may do so."""
     ignored: tuple[InvalidField, ...] = ()
     """The unknown fields that the server drops."""
     dropped: tuple[InvalidField, ...] = ()
@@ -61,9 +76,9 @@ class Write(Record):
     overwrites: tuple[str, ...] = ()
     """The fields that another manager has set, and that the manifest changes."""
     is_malformed: bool = False
-    """Whether a value has a wrong type, which `new` then lacks, or is encrypted."""
+    """Whether the manifest is encrypted, or has a value of a wrong type, which `new` then lacks."""
     orphans: bool = False
-    """Whether a deletion leaves what the object owns."""
+    """Whether a deletion keeps what the object owns, as with `--cascade=orphan`."""
     dry_run: DryRunResult = DryRunResult()
 
     def __repr__(self) -> str:
@@ -76,35 +91,39 @@ class Write(Record):
 
     @property
     def item(self) -> Object:
+        """The typed object after the request, or else before it. One of them must exist."""
         item = self.new or self.old
         assert item is not None
         return item
 
     @property
     def changes(self) -> tuple[FieldChange, ...]:
-        """The fields that differ. Of an object that is new or was not read, these are all."""
+        """The changed fields. Of a new or unknown object, every field counts as changed."""
         return self.compare()
 
     @property
     def is_deletion(self) -> bool:
+        # `compare` keeps its default, `tuple`, if there is no new version to compare.
         return self.new is None and self.after is None and self.compare is tuple
 
     @property
     def refusals(self) -> list[InvalidField]:
+        """The problems for which the server certainly refuses this request."""
         return [
-            each
-            for each in self.problems
-            if each.is_certain and each.fault is not ValidationFault.OF_PODS
+            problem
+            for problem in self.problems
+            if problem.is_certain and problem.fault is not ValidationFault.OF_PODS
         ]
 
     @property
     def mistakes(self) -> list[InvalidField]:
-        """The fields that are not wanted as they are, because they are refused or dropped."""
+        """The fields that the user has to correct, because they are refused or silently dropped."""
         return [*self.refusals, *self.dropped]
 
     @property
     def doubts(self) -> list[InvalidField]:
-        return [each for each in self.problems if not each.is_certain]
+        """The problems for which the server may refuse the request, depending on unknown facts."""
+        return [problem for problem in self.problems if not problem.is_certain]
 
     @property
     def is_unchanged(self) -> bool:
@@ -113,14 +132,14 @@ class Write(Record):
 
     @property
     def may_be_unchanged(self) -> bool:
-        """Whether nothing that was compared differs."""
+        """Whether no difference was found, although some fields may not have been compared."""
         return self.is_unchanged or not (self.is_compared or self.changes_spec)
 
     @property
     def may_hide_rollout(self) -> bool:
-        """Whether the input lacks fields of a workload, such as env, that the write may change."""
-        is_rolled = isinstance(self.old, Rollable) and isinstance(self.old, APPLIED) and self.new
-        return bool(is_rolled) and not (self.is_compared or self.starts_rollout)
+        """Whether a field that the input lacks, such as env, may change and start a rollout."""
+        can_roll_out = isinstance(self.old, Rollable) and isinstance(self.old, APPLIED) and self.new
+        return bool(can_roll_out) and not (self.is_compared or self.starts_rollout)
 
     @property
     def starts_rollout(self) -> bool:
@@ -134,20 +153,22 @@ class Write(Record):
 
     @property
     def changes_spec(self) -> bool:
+        """Whether the typed object is created, deleted, or changed outside its metadata."""
         if self.old is None or self.new is None:
             return self.old is not self.new
         return replace(self.new, metadata=self.old.metadata) != self.old
 
     @property
     def matters(self) -> bool:
-        """Whether it changes anything that scheduling or a deploy tool reads."""
+        """Whether the write changes anything that scheduling or a deploy tool reads."""
         if self.old is None or self.new is None or self.changes_spec:
             return self.changes_spec
-        if saved_options(self.old) != saved_options(self.new):
+        if saved_options(self.old) != saved_options(self.new):  # such as Argo CD's Prune=false
             return True
+        # The allow list keeps only the metadata that a snapshot file would have.
         return apply_allow_list(self.old).metadata != apply_allow_list(self.new).metadata
 
 
 def schema_in(document: Value) -> Schema:
-    """Return the schema of the kind and version that an object states."""
+    """Return the schema for the `apiVersion` and `kind` that a document states."""
     return schema_of(str(document.get("apiVersion")), str(document.get("kind")))

@@ -1,4 +1,9 @@
-"""The interface that all autoscaler models implement, and its settings and result types."""
+"""The interface that all autoscaler models implement, and its settings and result types.
+
+A model is made for one state of a cluster, and has two main uses. `answer` explains whether one
+Pending pod will get a new node. `plans` lists the nodes that would be added for all waiting pods,
+so that a simulation can add them.
+"""
 
 from collections.abc import Iterator, Sequence
 from itertools import count
@@ -40,15 +45,17 @@ class AddedNode(Record):
     If no existing node serves as a model, as with Karpenter, `like` is the new node itself.
     """
     pods: tuple[str, ...]
+    """The keys, "namespace/name", of the pods that the node is added for."""
     delay_seconds: Seconds = 0
     """The time for which the autoscaler waits before it orders the node."""
     is_contested: bool = False
-    """Whether pods compete for the nodes that its group may get, so that chance can matter."""
+    """Whether chance may matter, because pods compete for a limited number of new nodes."""
     doubt: str = ""
-    """The name of an unknown node group that may grow for its pods instead; usually empty."""
+    """The name of a node group with unknown nodes that may be grown instead; usually empty."""
 
     @property
     def is_copy(self) -> bool:
+        """Whether the node is modelled on an existing one."""
         return self.like is not self.node
 
 
@@ -65,35 +72,45 @@ class Autoscaler(Protocol):
         """Predict whether a node is added for the pod."""
 
     def plans_node_for(self, pod: Pod) -> bool:
-        """Return True only if the `answer` is not undecided, as it has a node. This is faster."""
+        """Return whether a node is surely planned for the pod. This is a shortcut for `answer`.
+
+        True means that `answer` would have a node, and would not be undecided. False means nothing,
+        so a model need not implement this.
+        """
         return False
 
     def plans(self, pods: Sequence[Pod]) -> Sequence[Sequence[AddedNode]]:
-        """Return the nodes that it would add for these pods, for each of its random choices."""
+        """Return the possible lists of nodes that the autoscaler would add for these pods.
+
+        There is at least one list. There are several if the autoscaler's random choices matter.
+        """
 
     def shortfalls(self, pod: Pod) -> Iterator[NodePoolShortfall]:
-        """Yield what each NodePool lacks for the pod and for those that wait with it."""
+        """Yield what each NodePool lacks to add nodes for the pod and its waiting replicas."""
         return iter(())
 
     def manages(self, node: Node) -> bool:
-        """Return whether nobody adds a node like this one by hand, as only the autoscaler can."""
+        """Return whether only the autoscaler adds nodes like this one, so that a user cannot."""
         return False
 
     def may_add_for(self, pod: Pod) -> bool:
         """Return False only if no node that the autoscaler could add would take the pod.
 
-        The result depends on no other pod and on no budget, and False also holds with more nodes.
+        This is a rough test that ignores the other waiting pods. A False stays valid when the
+        cluster gets more nodes.
         """
 
 
 def mark_unschedulable(pod: Pod) -> Pod:
-    """Return the pod with the condition for which autoscalers watch."""
+    """Return the pod with the condition Unschedulable, for which autoscalers watch.
+
+    If the pod has that condition already, the very same object is returned.
+    """
     conditions = pod.status.conditions
-    mark = _UNSCHEDULABLE
     if any(
-        PodCondition(condition.type, condition.status, condition.reason) == mark
+        PodCondition(condition.type, condition.status, condition.reason) == _UNSCHEDULABLE
         for condition in conditions
     ):
         return pod
-    others = (condition for condition in conditions if condition.type != mark.type)
-    return replace(pod, status=replace(pod.status, conditions=(*others, mark)))
+    others = (condition for condition in conditions if condition.type != _UNSCHEDULABLE.type)
+    return replace(pod, status=replace(pod.status, conditions=(*others, _UNSCHEDULABLE)))

@@ -1,4 +1,9 @@
-"""The catalogue of known instance types that Karpenter can choose from."""
+"""The catalogue of known instance types that Karpenter can choose from.
+
+To predict whether Karpenter adds a node for a pod, kschedx must know which machines are for sale.
+Karpenter asks the cloud for that, which kschedx cannot do. So the types come from the user's file,
+from a built-in table of EC2 types, or from the nodes that the cluster already has.
+"""
 
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from functools import lru_cache
@@ -26,7 +31,12 @@ from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.autoscalers.karpenter.machines import ParsedInstanceType, parse_instance_type
 from kschedx.replay.autoscalers.reasons import Why
 
-_OFFERED: Final = frozenset({CAPACITY_TYPE, ZONE, INSTANCE_TYPE, NODE_POOL})
+_LABELS_SET_ELSEWHERE: Final = frozenset({CAPACITY_TYPE, ZONE, INSTANCE_TYPE, NODE_POOL})
+"""The labels that come from a type's name, its offerings or its NodePool, and are not copied."""
+
+
+_Ec2Pools = dict[tuple[Ec2Types, tuple[str, ...]], list[str]]
+"""The names of NodePools on EC2, grouped by their provider's settings and their zones."""
 
 
 class Catalogue(Record):
@@ -55,13 +65,13 @@ def catalogue(
     the table.
     """
     node_pools = snapshot.all(NodePool).values()
-    on_ec2: dict[tuple[Ec2Types, tuple[str, ...]], list[str]] = {}
+    ec2_pools: _Ec2Pools = {}
     for pool in node_pools:
-        sold = PROVIDERS.get(pool.provider, Provider()).ec2
-        if sold is not None and not snapshot.redacted:
-            on_ec2.setdefault((sold, _zones(pool, snapshot)), []).append(pool.name)
+        provider = PROVIDERS.get(pool.provider, Provider()).ec2
+        if provider is not None and not snapshot.redacted:
+            ec2_pools.setdefault((provider, _zones(pool, snapshot)), []).append(pool.name)
     if given:
-        domains = {sold.domain for sold, _ in on_ec2}
+        domains = {provider.domain for provider, _ in ec2_pools}
         return Catalogue(
             tuple(
                 parse_instance_type(_with_label_domains(instance_type, domains))
@@ -69,48 +79,63 @@ def catalogue(
             ),
             Why.TYPES_FROM_FILE,
         )
-    used = _types_in_use(snapshot)
-    others = {node_pool.name for node_pool in node_pools}.difference(*on_ec2.values())
-    types = [
-        replace(
-            _parse_offered(
-                _with_reported_capacity(instance_type, used[instance_type.name]), sold, zones
-            )
-            if instance_type.name in used
-            else _offered_types(ec2, sold, zones)[instance_type.name],
-            node_pools=tuple(names),
-        )
-        for instance_type in (ec2() if on_ec2 else ())
-        for (sold, zones), names in on_ec2.items()
-        if instance_type.name in _offered_types(ec2, sold, zones)
-    ]
-    if others:
-        pools = tuple(sorted(others))
+    types_in_use = _types_in_use(snapshot)
+    other_pools = {pool.name for pool in node_pools}.difference(*ec2_pools.values())
+    types = _types_from_ec2_table(ec2, ec2_pools, types_in_use) if ec2_pools else []
+    if other_pools:
+        pool_names = tuple(sorted(other_pools))
         types += (
-            parse_instance_type(replace(instance_type, node_pools=pools))
-            for instance_type in used.values()
+            parse_instance_type(replace(instance_type, node_pools=pool_names))
+            for instance_type in types_in_use.values()
         )
-    source = Why.TYPES_FROM_EC2 if on_ec2 else Why.TYPES_FROM_NODES
-    return Catalogue(tuple(types), source, frozenset(others))
+    source = Why.TYPES_FROM_EC2 if ec2_pools else Why.TYPES_FROM_NODES
+    return Catalogue(tuple(types), source, frozenset(other_pools))
+
+
+def _types_from_ec2_table(
+    ec2: Callable[[], Iterable[InstanceType]],
+    ec2_pools: _Ec2Pools,
+    types_in_use: Mapping[str, InstanceType],
+) -> list[ParsedInstanceType]:
+    """Return each EC2 instance type once for every set of NodePools that can get it."""
+    types = []
+    for instance_type in ec2():
+        for (provider, zones), pool_names in ec2_pools.items():
+            parsed = _offered_types(ec2, provider, zones).get(instance_type.name)
+            if parsed is None:
+                continue
+            if instance_type.name in types_in_use:
+                corrected = _with_reported_capacity(instance_type, types_in_use[instance_type.name])
+                parsed = _parse_offered(corrected, provider, zones)
+            types.append(replace(parsed, node_pools=tuple(pool_names)))
+    return types
 
 
 @lru_cache(maxsize=16)  # `watch` and `mcp` read the same cluster again and again
 def _offered_types(
-    ec2: Callable[[], Iterable[InstanceType]], sold: Ec2Types, zones: tuple[str, ...]
+    ec2: Callable[[], Iterable[InstanceType]], provider: Ec2Types, zones: tuple[str, ...]
 ) -> Mapping[str, ParsedInstanceType]:
+    """Return the EC2 instance types that a provider offers in these zones, by name."""
     return {
-        instance_type.name: _parse_offered(instance_type, sold, zones)
+        instance_type.name: _parse_offered(instance_type, provider, zones)
         for instance_type in ec2()
-        if _is_offered(instance_type, sold)
+        if _is_offered(instance_type, provider)
     }
 
 
-def _parse_offered(item: InstanceType, sold: Ec2Types, zones: Sequence[str]) -> ParsedInstanceType:
+def _parse_offered(
+    instance_type: InstanceType, provider: Ec2Types, zones: Sequence[str]
+) -> ParsedInstanceType:
+    """Parse an EC2 instance type as a provider offers it, with each offering in every zone."""
     offerings = (
-        replace(offering, zone=zone) for offering in item.offerings for zone in zones or ("",)
+        replace(offering, zone=zone)
+        for offering in instance_type.offerings
+        for zone in zones or ("",)
     )
-    item = replace(_with_provider_settings(item, sold), offerings=tuple(offerings))
-    return parse_instance_type(item)
+    instance_type = replace(
+        _with_provider_settings(instance_type, provider), offerings=tuple(offerings)
+    )
+    return parse_instance_type(instance_type)
 
 
 def node_class_of(node_pool: NodePool, snapshot: Snapshot) -> EC2NodeClass | None:
@@ -133,21 +158,26 @@ def _zones(node_pool: NodePool, snapshot: Snapshot) -> tuple[str, ...]:
     return tuple(sorted(filter(None, zones)))
 
 
-def _is_offered(item: InstanceType, sold: Ec2Types) -> bool:
-    size = item.name.partition(".")[2]
-    return size not in sold.left_out_sizes and to_whole_units(item.capacity[CPU]) >= sold.min_cpu
+def _is_offered(instance_type: InstanceType, provider: Ec2Types) -> bool:
+    size = instance_type.name.partition(".")[2]  # "large" in "m5.large"
+    return (
+        size not in provider.left_out_sizes
+        and to_whole_units(instance_type.capacity[CPU]) >= provider.min_cpu
+    )
 
 
-def _with_provider_settings(item: InstanceType, sold: Ec2Types) -> InstanceType:
-    """Adapt an instance type to the Karpenter provider whose settings are in `sold`.
+def _with_provider_settings(item: InstanceType, provider: Ec2Types) -> InstanceType:
+    """Adapt an instance type to the settings of a Karpenter provider.
 
     In label keys, the provider's own prefix replaces "karpenter.k8s.aws". The type's allocatable
     pods are capped at the provider's maximum.
     """
-    if sold.max_pods is not None and item.allocatable is not None:
-        pods = min(to_whole_units(item.allocatable.get("pods", sold.max_pods)), sold.max_pods)
+    if provider.max_pods is not None and item.allocatable is not None:
+        pods = min(
+            to_whole_units(item.allocatable.get("pods", provider.max_pods)), provider.max_pods
+        )
         item = replace(item, allocatable={**item.allocatable, "pods": pods})
-    return _with_label_domains(item, {sold.domain})
+    return _with_label_domains(item, {provider.domain})
 
 
 def _with_label_domains(item: InstanceType, domains: Collection[str]) -> InstanceType:
@@ -181,15 +211,20 @@ def _types_in_use(snapshot: Snapshot) -> dict[str, InstanceType]:
         for node in snapshot.all(Node).values()
         if node.labels.get(NODE_POOL) and node.labels.get(INITIALIZED)
     ]
-    bought = sorted({(n.labels.get(ZONE, ""), n.labels.get(CAPACITY_TYPE, "")) for n in nodes})
-    offerings = tuple(Offering(zone=zone, capacity_type=kind) for zone, kind in bought)
+    zones_and_capacity_types = sorted(
+        {(node.labels.get(ZONE, ""), node.labels.get(CAPACITY_TYPE, "")) for node in nodes}
+    )
+    offerings = tuple(
+        Offering(zone=zone, capacity_type=capacity_type)
+        for zone, capacity_type in zones_and_capacity_types
+    )
     types: dict[str, InstanceType] = {}
     for node in nodes:
         name = node.labels.get(INSTANCE_TYPE, "")
         if name and name not in types:
             types[name] = InstanceType(
                 name=name,
-                requirements=tuple(_labels(node)),
+                requirements=tuple(_instance_type_labels(node)),
                 capacity=_without_attach_limits(node.status.capacity),
                 allocatable=_without_attach_limits(node.status.allocatable),
                 offerings=offerings,
@@ -197,12 +232,13 @@ def _types_in_use(snapshot: Snapshot) -> dict[str, InstanceType]:
     return types
 
 
-def _labels(node: Node) -> Iterable[NodeSelectorRequirement]:
+def _instance_type_labels(node: Node) -> Iterable[NodeSelectorRequirement]:
     """Yield the labels that describe a node's instance type, as requirements.
 
-    Optional labels that the node lacks, such as those for GPUs, are left out.
+    If the node lacks a label that every instance type has, any value is allowed. Optional labels
+    that the node lacks, such as those for GPUs, are left out.
     """
-    for label in sorted(INSTANCE_TYPE_LABELS - _OFFERED):
+    for label in sorted(INSTANCE_TYPE_LABELS - _LABELS_SET_ELSEWHERE):
         if label in node.labels:
             yield NodeSelectorRequirement(label, IN, (node.labels[label],))
         elif label in CORE:

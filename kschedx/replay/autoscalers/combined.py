@@ -1,4 +1,8 @@
-"""The model for a cluster that runs both Karpenter and Cluster Autoscaler."""
+"""The model for a cluster that runs both Karpenter and Cluster Autoscaler.
+
+A Pending pod gets a node if either of them adds one. The first autoscaler, Karpenter, is always
+asked first, and the model of the second is only built when it is needed.
+"""
 
 from collections.abc import Callable, Iterator, Sequence
 
@@ -32,13 +36,13 @@ class TwoAutoscalers(Autoscaler):
         return self._second(self._cluster)
 
     def answer(self, pod: Pod) -> ScaleUp:
-        answer = self._first.answer(pod)
-        if answer.adds:
-            return answer
-        other = self._second_model.answer(pod)
-        if _closeness(other) > _closeness(answer):
-            answer, other = other, answer
-        return answer if answer.adds else replace(answer, other=other)
+        first = self._first.answer(pod)
+        if first.adds:
+            return first
+        second = self._second_model.answer(pod)
+        if _closeness(second) > _closeness(first):
+            return second if second.adds else replace(second, other=first)
+        return replace(first, other=second)
 
     def shortfalls(self, pod: Pod) -> Iterator[NodePoolShortfall]:
         return self._first.shortfalls(pod)
@@ -48,13 +52,13 @@ class TwoAutoscalers(Autoscaler):
 
         The second autoscaler gets only the pods for which the first adds no node.
         """
-        ordered = self._first.plans(pods)[0]  # Karpenter leaves nothing to chance
-        served = {key for added in ordered for key in added.pods}
-        left = [pod for pod in pods if pod.key not in served]
-        if not left:
-            return [ordered]
-        larger = self._cluster.with_objects([added.node for added in ordered])
-        return [[*ordered, *plan] for plan in self._second(larger).plans(left)]
+        first_plan = self._first.plans(pods)[0]  # Karpenter leaves nothing to chance
+        served_keys = {key for added in first_plan for key in added.pods}
+        remaining_pods = [pod for pod in pods if pod.key not in served_keys]
+        if not remaining_pods:
+            return [first_plan]
+        with_new_nodes = self._cluster.with_objects([added.node for added in first_plan])
+        return [[*first_plan, *plan] for plan in self._second(with_new_nodes).plans(remaining_pods)]
 
     def manages(self, node: Node) -> bool:
         return self._first.manages(node) or self._second_model.manages(node)

@@ -1,4 +1,10 @@
-"""Detection of a cluster's autoscalers, and creation of their models."""
+"""Detection of a cluster's autoscalers, and creation of their models.
+
+Whether a Pending pod will get a new node depends on whether the cluster runs Karpenter, Cluster
+Autoscaler, both or neither. A model is valid for one state of the cluster, so this module returns a
+factory that makes a model for any state. The models are imported locally, so that a cluster without
+an autoscaler does not have to load them.
+"""
 
 from __future__ import annotations
 
@@ -32,6 +38,7 @@ class Autoscaling(Record):
     """A factory for the cluster's autoscaler, and the time that its new nodes need to start."""
 
     of: AutoscalerFactory
+    """The function that returns the autoscaler's model for a state of the cluster."""
     node_start_seconds: Seconds
     """Time from the autoscaler's decision until the new node is ready."""
 
@@ -56,7 +63,8 @@ def autoscaler_of(
     """Return a function that creates a model of the cluster's autoscaler.
 
     Return None if the cluster has no autoscaler. The function takes a view of the cluster, such as
-    a later state in a simulation. `on_progress` gets the autoscaler's name and its planned pods.
+    a later state in a simulation. `on_progress` is called with the autoscaler's name, the number of
+    pods that it has planned so far, and the number of all waiting pods.
     """
     if settings.ignored:
         return None
@@ -71,9 +79,10 @@ def _combine(first: AutoscalerFactory, second: AutoscalerFactory) -> AutoscalerF
     return partial(TwoAutoscalers, first, second)
 
 
-def _cluster_autoscaler(
+def _detect_cluster_autoscaler(
     snapshot: Snapshot, scheduler: Scheduler, settings: AutoscalerSettings, on_progress: OnProgress
 ) -> AutoscalerFactory | None:
+    # The model runs the scheduler's filters on each new node, which not every scheduler model has.
     if Ability.FILTER_NODE not in scheduler.abilities:
         return None
     if autoscaler_status(snapshot) is None and not _has_cluster_autoscaler_signs(snapshot):
@@ -83,12 +92,13 @@ def _cluster_autoscaler(
     return partial(NodeGroupAnswers, scheduler=scheduler)
 
 
-def _karpenter(
+def _detect_karpenter(
     snapshot: Snapshot, scheduler: Scheduler, settings: AutoscalerSettings, on_progress: OnProgress
 ) -> AutoscalerFactory | None:
     if not snapshot.all(NodePool):
         if not lacks_node_pools(snapshot):
             return None
+        # The cluster has nodes from Karpenter, but the input lacks their NodePools.
         from kschedx.replay.autoscalers.unread_node_pools import UnreadNodePools
 
         return UnreadNodePools
@@ -98,7 +108,7 @@ def _karpenter(
     from kschedx.replay.autoscalers.karpenter.provisioner import Provisioner
     from kschedx.replay.autoscalers.karpenter_answer import Karpenter, KarpenterAnswers
 
-    @cache
+    @cache  # Built on first use, and shared by the models of all states of the cluster.
     def karpenter() -> Karpenter:
         types = catalogue(snapshot, ec2_instance_types, settings.instance_types)
         return Karpenter(types, Provisioner(types.machines), Launches(snapshot))
@@ -106,7 +116,7 @@ def _karpenter(
     return lambda cluster: KarpenterAnswers(cluster, scheduler, karpenter(), on_progress)
 
 
-DETECTORS: Final = (_karpenter, _cluster_autoscaler)
+DETECTORS: Final = (_detect_karpenter, _detect_cluster_autoscaler)
 """The functions that detect autoscalers in a snapshot, one for each kind of autoscaler.
 
 A function returns None if it finds no sign of its autoscaler. If a cluster has several autoscalers,
@@ -120,22 +130,18 @@ def _has_cluster_autoscaler_signs(snapshot: Snapshot) -> bool:
     Examples are its taints, its running pod, or a status in an old format. Node pool labels alone
     do not count.
     """
+    for config_map in snapshot.all(ConfigMap).values():
+        # Releases before 1.30 write their status as plain text, which `read_status` cannot parse.
+        if config_map.name == STATUS_MAP and read_status(config_map.data) is None:
+            return True
     nodes = snapshot.all(Node).values()
-    maps = (
-        config_map
-        for config_map in snapshot.all(ConfigMap).values()
-        if config_map.name == STATUS_MAP
-    )
-    return (
-        any(
-            read_status(config_map.data) is None for config_map in maps
-        )  # the text of releases before 1.30
-        or any(taint.key in AUTOSCALER_TAINTS for node in nodes for taint in node.spec.taints)
-        or bool(group_creator(nodes))
-        or any(
-            AUTOSCALER_IMAGE.fullmatch(container.image) and pod.status.phase == "Running"
-            for pod in snapshot.all(Pod).values()
-            for container in pod.spec.containers
-            if AUTOSCALER_NAME in container.image  # much faster than the pattern
-        )
+    if any(taint.key in AUTOSCALER_TAINTS for node in nodes for taint in node.spec.taints):
+        return True
+    if group_creator(nodes):  # a cloud feature that creates node groups, such as GKE Autopilot
+        return True
+    return any(
+        AUTOSCALER_IMAGE.fullmatch(container.image) and pod.status.phase == "Running"
+        for pod in snapshot.all(Pod).values()
+        for container in pod.spec.containers
+        if AUTOSCALER_NAME in container.image  # much faster than the pattern
     )

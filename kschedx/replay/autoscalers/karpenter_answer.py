@@ -1,4 +1,11 @@
-"""Predicts whether Karpenter adds a node for a pod, and what a NodePool lacks otherwise."""
+"""Predicts whether Karpenter adds a node for a pod, and what a NodePool lacks otherwise.
+
+The package `karpenter` replays one provisioning "pass", in which Karpenter plans nodes for all
+pending pods. Its result is a `Plan`. This module turns plans into an answer for one pod, and adds
+what the real cluster shows: nodes that are starting already, and launches that have failed.
+
+A pod's "own" pools are the NodePools that it is meant for, by their labels and taints.
+"""
 
 from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
@@ -51,65 +58,75 @@ from kschedx.replay.engine.scheduler import Ability, Scheduler
 
 
 class Karpenter(Record):
-    """What all states of one cluster have in common: its instance types, and its launches."""
+    """The parts of the model that stay the same in all simulated states of one cluster."""
 
     catalogue: Catalogue
     provisioner: Provisioner
     launches: Launches
+    """How the recent launches of nodes have gone in the real cluster."""
 
     def plan(self, snapshot: Snapshot) -> Plan:
+        """Replay one pass, without the capacity types that the cloud currently refuses."""
         return self.provisioner.plan(self.launches.without_sold_out(snapshot))
 
 
 class _Planning:
-    """The passes for one set of waiting pods. Each is made when it is first needed."""
+    """Karpenter's passes for one set of waiting pods. Later passes are replayed on demand."""
 
     def __init__(self, karpenter: Karpenter, snapshot: Snapshot, first: Plan) -> None:
         self.snapshot = snapshot
         self.first = first
         self._karpenter = karpenter
-        self._if_free: dict[tuple[str, bool], Plan] = {}
+        self._unconstrained_plans: dict[tuple[str, bool], Plan] = {}
 
     @cached_property
-    def _all(self) -> list[Plan]:
-        is_enough = extra_work_limit()
-        later = passes(self._karpenter.plan, self.snapshot, self.first)
-        return list(takewhile(lambda each: each is self.first or not is_enough(), later))
+    def _all_passes(self) -> list[Plan]:
+        """The first pass and those that follow it, as far as the limit on work allows."""
+        is_out_of_work = extra_work_limit()
+        plans = passes(self._karpenter.plan, self.snapshot, self.first)
+        return list(takewhile(lambda plan: plan is self.first or not is_out_of_work(), plans))
 
-    def deciding(self, pod: Pod) -> Plan:
+    def deciding_pass(self, pod: Pod) -> Plan:
         """Return the pass that plans a node for the pod, or else the last one that refuses it."""
+        # A later pass can only help a pod that was refused because of a NodePool's limits.
         if not any(map(is_limited, self.first.refusals_of(pod).values())):
             return self.first
-        refusing = [each for each in self._all if pod.key in each.refused]
-        return next((each for each in self._all if each.new_node_for(pod)), refusing[-1])
+        refusing = [plan for plan in self._all_passes if pod.key in plan.refused]
+        return next((plan for plan in self._all_passes if plan.new_node_for(pod)), refusing[-1])
 
-    def if_free(self, pod: Pod, name: str) -> Plan:
-        """Return the pass as if a NodePool were Ready, unlimited, and got all that it orders."""
-        node_pool = self.snapshot.all(NodePool)[name]
+    def plan_if_unconstrained(self, pod: Pod, pool_name: str) -> Plan:
+        """Return the pass as if a NodePool were Ready, had no limits, and no launch failed.
+
+        This shows whether the NodePool would suit the pod once those obstacles are gone.
+        """
+        node_pool = self.snapshot.all(NodePool)[pool_name]
         karpenter = self._karpenter
-        is_kept_off = _is_kept_off(pod, node_pool)
-        key = name, is_kept_off
-        if key not in self._if_free:
+        is_repelled = _is_repelled_by_taint(pod, node_pool)
+        key = pool_name, is_repelled
+        if key not in self._unconstrained_plans:
             conditions = tuple(NodePoolCondition(name, "True") for name in READY_CONDITIONS)
             status = replace(node_pool.status, conditions=conditions)
             snapshot = self.snapshot.with_objects(
                 [replace(node_pool.with_limits({}), status=status)]
             )
-            if not is_kept_off:  # else the pod itself would be left out
-                snapshot = snapshot.without_object(Pod, *self._unrelated_to(node_pool))
-            available = karpenter.launches.without_sold_out(snapshot, name)
-            self._if_free[key] = karpenter.provisioner.plan(available)
-        return self._if_free[key]
+            if not is_repelled:  # else the pod itself would be left out
+                snapshot = snapshot.without_object(Pod, *self._pods_unrelated_to(node_pool))
+            available = karpenter.launches.without_sold_out(snapshot, pool_name)
+            self._unconstrained_plans[key] = karpenter.provisioner.plan(available)
+        return self._unconstrained_plans[key]
 
-    def _unrelated_to(self, node_pool: NodePool) -> list[str]:
-        """Return the waiting pods that a NodePool does not take, unless a pod may need them."""
+    def _pods_unrelated_to(self, node_pool: NodePool) -> list[str]:
+        """Return the keys of the waiting pods that do not tolerate a NodePool's taints.
+
+        The result is empty if any waiting pod has pod affinity, because it may need those pods.
+        """
         pods = [pod for pod in self.first.waiting if not pod.spec.node_name]
         if any(pod.spec.affinity and pod.spec.affinity.pod_affinity for pod in pods):
             return []
-        return [pod.key for pod in pods if _is_kept_off(pod, node_pool)]
+        return [pod.key for pod in pods if _is_repelled_by_taint(pod, node_pool)]
 
 
-def _is_kept_off(pod: Pod, node_pool: NodePool) -> bool:
+def _is_repelled_by_taint(pod: Pod, node_pool: NodePool) -> bool:
     taints = untolerated_taints(node_pool.spec.template.spec.taints, pod.spec.tolerations)
     return any(taint.effect != PREFER_NO_SCHEDULE for taint in taints)
 
@@ -133,6 +150,7 @@ class KarpenterAnswers(Autoscaler):
 
     @cached_property
     def _current(self) -> _Planning:
+        """The passes for the cluster as it is, with the pods that are unschedulable now."""
         snapshot = self._cluster.snapshot
         on_progress = partial(self._on_progress, KARPENTER)
         available = self._launches.without_sold_out(snapshot)
@@ -142,117 +160,140 @@ class KarpenterAnswers(Autoscaler):
     def _planning(self, pods: Sequence[Pod]) -> _Planning:
         """Return the passes in which these pods count as unschedulable."""
         stored = self._cluster.snapshot.all(Pod)
-        marked = [
-            new
-            for pod in pods
-            if (new := mark_unschedulable(pod)) is not pod
-            or stored.get(pod.key, pod).spec != pod.spec
-        ]
-        if not marked:
+        # The snapshot needs a change only for a pod that is not marked yet, or whose spec differs.
+        changed = []
+        for pod in pods:
+            marked = mark_unschedulable(pod)
+            if marked is not pod or stored.get(pod.key, pod).spec != pod.spec:
+                changed.append(marked)
+        if not changed:
             return self._current
-        snapshot = self._cluster.snapshot.with_objects(marked)
+        snapshot = self._cluster.snapshot.with_objects(changed)
         return _Planning(self._karpenter, snapshot, self._karpenter.plan(snapshot))
 
     def _planning_of_one(self, pod: Pod) -> _Planning:
         return self._planning([pod])
 
     def plans_node_for(self, pod: Pod) -> bool:
-        node = self._planning_for(pod).deciding(pod).new_node_for(pod)
+        node = self._planning_for(pod).deciding_pass(pod).new_node_for(pod)
         return node is not None and not self._doubtful_label(node)
 
     def answer(self, pod: Pod) -> ScaleUp:
         planning = self._planning_for(pod)
-        planned = planning.deciding(pod)
+        plan = planning.deciding_pass(pod)
         node_pools = planning.snapshot.all(NodePool)
-        own = own_pools(node_pools.values(), pod)
-        names = {pool.name for pool in own}
-        refusals = planned.refusals_of(pod).items()
-        limited = (
-            Obstacle.LIMIT for name, why in refusals if name not in names and is_limited(why)
+        pools_of_pod = own_pools(node_pools.values(), pod)
+        own_names = {pool.name for pool in pools_of_pod}
+        other_obstacles = frozenset(
+            Obstacle.LIMIT
+            for name, refusal in plan.refusals_of(pod).items()
+            if name not in own_names and is_limited(refusal)
         )
         base = ScaleUp(
             KARPENTER,
-            notes=tuple(self._notes(planned, pod)),
-            other_obstacles=frozenset(limited),
-            own_pools=own,
-            has_other_pools=len(own) < len(node_pools),
+            notes=tuple(self._notes(plan, pod)),
+            other_obstacles=other_obstacles,
+            own_pools=pools_of_pod,
+            has_other_pools=len(pools_of_pod) < len(node_pools),
         )
+
         starting = self._starting_machines(planning.first, [pod]).get(pod.key)
         if starting is not None:
-            failed = self._launches.failures.get(starting.labels[NODE_POOL])
+            failure = self._launches.failures.get(starting.labels[NODE_POOL])
             return replace(
-                base, node=_starting_node(starting), trouble=failed, retries=bool(failed)
+                base, node=_starting_node(starting), trouble=failure, retries=bool(failure)
             )
-        if (node := planned.new_node_for(pod)) is None:
-            return self._declined(base, pod, planning)
+        if (node := plan.new_node_for(pod)) is None:
+            return self._explain_no_node(base, pod, planning)
         if label := self._doubtful_label(node):
             why = Why.LABEL_NOT_KNOWN.of(label=label)
             return replace(base, answers=(GroupAnswer(node.template.name, why, decided=False),))
-        new = _new_node(node, pod)
+
+        # A node is planned, but the scheduler may reject it, or its launch may fail.
+        expected = _new_node(node, pod)
         rejected = self._scheduler_rejection(node, pod)
-        failed = self._launches.failure_for(pod.key, node.template.name)
+        failure = self._launches.failure_for(pod.key, node.template.name)
         return replace(
-            base, node=new, trouble=rejected or failed, retries=not rejected and bool(failed)
+            base, node=expected, trouble=rejected or failure, retries=not rejected and bool(failure)
         )
 
     def _doubtful_label(self, node: PlannedNode) -> str:
+        """Return a required label whose value is unknown for the node's types; empty if none."""
         return doubtful_label(node, self._launches.snapshot.all(Node).values())
 
-    def _declined(self, base: ScaleUp, pod: Pod, planning: _Planning) -> ScaleUp:
-        planned = planning.deciding(pod)
+    def _explain_no_node(self, base: ScaleUp, pod: Pod, planning: _Planning) -> ScaleUp:
+        """Return `base` with the reasons why no node is planned for the pod."""
+        plan = planning.deciding_pass(pod)
         snapshot = planning.snapshot
         karpenter = self._karpenter
-        if pod.key in planned.rejected and (unread := unread_kind(pod, snapshot)):
+        # The pod may seem invalid only because objects that its volumes need were not read.
+        if pod.key in plan.rejected and (unread := unread_kind(pod, snapshot)):
             why = Why.KIND_NOT_READ.of(kind=unread)
             unknown = (GroupAnswer(name, why, decided=False) for name in snapshot.all(NodePool))
             return replace(base, answers=tuple(unknown))
-        if reason := _why_ignored(planned, pod, snapshot):
-            is_expected = reason.why is Why.EXPECTED_ON
-            if is_expected and reason.values["node"] not in self._launches.snapshot.all(Node):
-                # The two disagree about a simulated node, whose real labels may be others.
-                unknown = (GroupAnswer(each.name, reason, decided=False) for each in base.own_pools)
+        if reason := _why_ignored(plan, pod, snapshot):
+            expects_fit = reason.why is Why.EXPECTED_ON
+            if expects_fit and reason.values["node"] not in self._launches.snapshot.all(Node):
+                # Karpenter and the scheduler disagree about a node that only the simulation has
+                # added. The real node may have other labels, so the outcome is not known.
+                unknown = (GroupAnswer(pool.name, reason, decided=False) for pool in base.own_pools)
                 return replace(base, answers=tuple(unknown))
             return replace(base, reason=reason)
-        request = request_of(pod, snapshot, karpenter.provisioner.settings)
-        known = karpenter.catalogue, self._launches
-        if_free = partial(planning.if_free, pod)
-        pools = PoolAnswers(request, planned, base.own_pools, snapshot, *known, if_free)
-        answers = tuple(pools.all())
-        return replace(
-            base,
-            answers=answers,
-            retries=any(each.obstacle in (Obstacle.NO_MACHINE, Obstacle.QUOTA) for each in answers),
-            notes=(*base.notes, *[Reason(Why.MISLEADING_EVENT)] * pools.has_misleading_event),
+
+        pools = PoolAnswers(
+            request_of(pod, snapshot, karpenter.provisioner.settings),
+            plan,
+            base.own_pools,
+            snapshot,
+            karpenter.catalogue,
+            self._launches,
+            partial(planning.plan_if_unconstrained, pod),
         )
+        answers = tuple(pools.all())
+        retries = any(each.obstacle in (Obstacle.NO_MACHINE, Obstacle.QUOTA) for each in answers)
+        notes = base.notes
+        if pools.has_misleading_event:
+            notes = (*notes, Reason(Why.MISLEADING_EVENT))
+        return replace(base, answers=answers, retries=retries, notes=notes)
 
     def shortfalls(self, pod: Pod) -> Iterator[NodePoolShortfall]:
         from kschedx.replay.autoscalers.karpenter.needs import NodePoolNeeds
 
-        owner = pod.metadata.controller
-        karpenter = self._karpenter
-        waiting = (view.pod for view in self._cluster.waiting.values() if view.key != pod.key)
-        siblings = (each for each in waiting if owner and each.metadata.controller == owner)
-        pods = [pod, *(each for each in siblings if each.namespace == pod.namespace)]
+        pods = [pod, *self._waiting_siblings(pod)]
         planning = self._planning(pods)
         starting = self._starting_machines(planning.first, pods)
-        pods = [each for each in pods if each.key not in starting]
-        refused = [each for each in pods if each.key in planning.deciding(each).refused]
+        unserved = [each for each in pods if each.key not in starting]
+        refused = [each for each in unserved if each.key in planning.deciding_pass(each).refused]
+        if not refused:
+            return
         node_pools = planning.snapshot.all(NodePool)
-        for own in own_pools(node_pools.values(), pod) if refused else ():
-            left = planning.first.left.get(own.name)
-            sold_out = self._launches.sold_out.get(own.name)
-            if left is None or not own.suits or own.name in self._launches.failures:
+        for pool in own_pools(node_pools.values(), pod):
+            room_in_limits = planning.first.left.get(pool.name)  # None if the pool is unusable
+            sold_out = self._launches.sold_out.get(pool.name)
+            if room_in_limits is None or not pool.suits or pool.name in self._launches.failures:
                 continue
             needs = NodePoolNeeds(
-                node_pools[own.name],
+                node_pools[pool.name],
                 refused,
                 planning.snapshot,
-                karpenter.provisioner,
-                karpenter.plan,
+                self._karpenter.provisioner,
+                self._karpenter.plan,
                 sold_out.capacity_types if sold_out else (),
             )
-            if (found := needs.find(left)) is not None:
-                yield found
+            if (shortfall := needs.find(room_in_limits)) is not None:
+                yield shortfall
+
+    def _waiting_siblings(self, pod: Pod) -> list[Pod]:
+        """Return the other waiting pods that have the same controller as `pod`."""
+        controller = pod.metadata.controller
+        if controller is None:
+            return []
+        others = (view.pod for view in self._cluster.waiting.values() if view.key != pod.key)
+        return [
+            other
+            for other in others
+            if other.metadata.controller == controller and other.namespace == pod.namespace
+        ]
 
     def plans(self, pods: Sequence[Pod]) -> Sequence[Sequence[AddedNode]]:
         return [self.plan(pods)]
@@ -260,27 +301,30 @@ class KarpenterAnswers(Autoscaler):
     def plan(self, pods: Sequence[Pod]) -> Sequence[AddedNode]:
         """Return the nodes that are starting for these pods, and those that Karpenter would add."""
         snapshot = self._cluster.snapshot.with_objects(map(mark_unschedulable, pods))
-        planned = self._karpenter.plan(snapshot)
+        plan = self._karpenter.plan(snapshot)
         names = new_names(self._cluster)
-        starting = self._starting_machines(planned, pods)
-        made: list[tuple[Node, Sequence[str]]] = [
-            (started_node(machine), [key for key, each in starting.items() if each is machine])
-            for machine in dict.fromkeys(starting.values())
-            if machine.claim is not None and not self._launches.is_late(machine.claim)
-        ]
-        for node in planned.new:
-            keys = [pod.key for pod in node.pods if pod.key not in starting]
-            fails = any(self._launches.failure_for(key, node.template.name) for key in keys)
-            if keys and not (fails or self._doubtful_label(node)):
-                made.append((node_of(node, next(names)), keys))
+        starting = self._starting_machines(plan, pods)
+
+        nodes_with_pod_keys: list[tuple[Node, list[str]]] = []
+        for machine in dict.fromkeys(starting.values()):
+            # A NodeClaim that has taken too long is not expected to become a node.
+            if machine.claim is not None and not self._launches.is_late(machine.claim):
+                keys = [key for key, its_machine in starting.items() if its_machine is machine]
+                nodes_with_pod_keys.append((started_node(machine), keys))
+        for planned in plan.new:
+            keys = [pod.key for pod in planned.pods if pod.key not in starting]
+            fails = any(self._launches.failure_for(key, planned.template.name) for key in keys)
+            if keys and not (fails or self._doubtful_label(planned)):
+                nodes_with_pod_keys.append((node_of(planned, next(names)), keys))
         return [
-            AddedNode(node, node, tuple(keys))
-            for node, keys in made
+            AddedNode(node, like=node, pods=tuple(keys))
+            for node, keys in nodes_with_pod_keys
             if node.labels.get(NODE_POOL) not in self._launches.failures
         ]
 
     def manages(self, node: Node) -> bool:
         node_pool = self._cluster.snapshot.get(NodePool, node.labels.get(NODE_POOL, ""))
+        # A NodePool with `replicas` is static: the user sets its number of nodes.
         return node_pool is not None and node_pool.spec.replicas is None
 
     def may_add_for(self, pod: Pod) -> bool:
@@ -291,70 +335,86 @@ class KarpenterAnswers(Autoscaler):
         """Return why the scheduler would reject the new node for the pod; None if it would not."""
         if Ability.FILTER_NODE not in self._scheduler.abilities:
             return None
-        new = node_of(node, next(new_names(self._cluster)))
-        larger = self._cluster.with_objects([new, *first_pods(new, NodeView(new), self._cluster)])
-        why = rejection(pod, new.name, larger, self._scheduler)
+        new_node = node_of(node, next(new_names(self._cluster)))
+        daemon_pods = first_pods(new_node, NodeView(new_node), self._cluster)
+        with_new_node = self._cluster.with_objects([new_node, *daemon_pods])
+        why = rejection(pod, new_node.name, with_new_node, self._scheduler)
         return why and Why.SCHEDULER_REJECTS.of(reason=why)
 
-    def _starting_machines(self, planned: Plan, pods: Sequence[Pod]) -> Mapping[str, StateNode]:
-        """Return the node or NodeClaim that is starting for each of these pods that has one.
+    def _starting_machines(self, plan: Plan, pods: Sequence[Pod]) -> Mapping[str, StateNode]:
+        """Return the node or NodeClaim that is starting for each pod that has one, by pod key.
 
-        Karpenter's own announcement counts first: a pass may give the pods another place than the
-        one that has launched the NodeClaim, as for a preferred zone.
+        The NodeClaim in the pod's Nominated event takes precedence over the plan. The replayed pass
+        may put the pod elsewhere than the real one that launched it, as for a preferred zone.
         """
-        machines = [each for each in planned.starting if NODE_POOL in each.labels]
-        by_claim = {each.claim.name: each for each in machines if each.claim is not None}
-        expected = {p.key: each for each in machines for p in planned.existing.get(each.name, ())}
-        found = (
-            (pod.key, by_claim.get(self._launches.nominated_claim(pod.key), expected.get(pod.key)))
-            for pod in (pods if machines else ())
-        )
-        return {key: machine for key, machine in found if machine is not None}
+        machines = [machine for machine in plan.starting if NODE_POOL in machine.labels]
+        if not machines:
+            return {}
+        by_claim_name: dict[str, StateNode] = {}
+        planned_for_pod: dict[str, StateNode] = {}
+        for machine in machines:
+            if machine.claim is not None:
+                by_claim_name[machine.claim.name] = machine
+            for pod in plan.existing.get(machine.name, ()):
+                planned_for_pod[pod.key] = machine
+        by_pod_key = {}
+        for pod in pods:
+            nominated = self._launches.nominated_claim(pod.key)
+            starting = by_claim_name.get(nominated, planned_for_pod.get(pod.key))
+            if starting is not None:
+                by_pod_key[pod.key] = starting
+        return by_pod_key
 
-    def _notes(self, planned: Plan, pod: Pod) -> Iterator[Reason]:
-        reasons = planned.refusals_of(pod).values()
-        if not reasons or any(isinstance(each, NoInstanceType | LimitReached) for each in reasons):
+    def _notes(self, plan: Plan, pod: Pod) -> Iterator[Reason]:
+        refusals = plan.refusals_of(pod).values()
+        # Say where the instance types come from, unless the pod is refused regardless of them.
+        if not refusals or any(
+            isinstance(each, NoInstanceType | LimitReached) for each in refusals
+        ):
             yield Reason(self._karpenter.catalogue.source)
-        if planned.waits_for_launch:
+        if plan.waits_for_launch:
             yield Reason(Why.AWAITS_LAUNCH)
 
 
 def _new_node(node: PlannedNode, pod: Pod) -> ExpectedNode:
+    """Describe the node that a pass has planned for the pod."""
     machines = sort_by_price(node.machines, node.requirements)
     price = machines[0].price(node.requirements)
     return ExpectedNode(
-        (node.template.name,),
-        tuple(machine.name for machine in machines),
-        0.0 if price == UNPRICED else price,
-        tuple(sorted(other.key for other in node.pods if other.key != pod.key)),
+        pools=(node.template.name,),
+        instance_types=tuple(machine.name for machine in machines),
+        price=0.0 if price == UNPRICED else price,
+        pods=tuple(sorted(other.key for other in node.pods if other.key != pod.key)),
         source=node.template.name,
     )
 
 
 def _starting_node(machine: StateNode) -> ExpectedNode:
+    """Describe a node or NodeClaim that Karpenter has launched already."""
+    instance_type = machine.labels.get(INSTANCE_TYPE)
     return ExpectedNode(
-        (machine.labels[NODE_POOL],),
-        tuple(filter(None, [machine.labels.get(INSTANCE_TYPE)])),
+        pools=(machine.labels[NODE_POOL],),
+        instance_types=(instance_type,) if instance_type else (),
         starting=1,
         source=machine.name,
         has_registered=machine.node is not None,
     )
 
 
-def _why_ignored(planned: Plan, pod: Pod, snapshot: Snapshot) -> Reason | None:
+def _why_ignored(plan: Plan, pod: Pod, snapshot: Snapshot) -> Reason | None:
     """Return why Karpenter tries no NodePool for the pod; None if it tries them."""
-    why = planned.rejected.get(pod.key, "")
-    if why == messages.AVOIDS_KARPENTER:
+    rejection_message = plan.rejected.get(pod.key, "")
+    if rejection_message == messages.AVOIDS_KARPENTER:
         return Reason(Why.AVOIDS_KARPENTER)
-    if why:
+    if rejection_message:
         return Why.INVALID_POD.of(error=messages.rejection(pod, snapshot, label_help=""))
-    if pod.key in planned.not_considered:
+    if pod.key in plan.not_considered:
         is_nominated = pod.status.nominated_node_name
         return Reason(Why.AWAITS_PREEMPTION) if is_nominated else IGNORES_DAEMON_PODS
-    for name, pods in planned.existing.items():
-        if any(each.key == pod.key for each in pods):
-            return Why.EXPECTED_ON.of(node=name)
-    refused = planned.refused.get(pod.key)
-    if refused is not None and refused.overall is not None and not planned.skipped:
+    for node_name, pods in plan.existing.items():
+        if any(placed.key == pod.key for placed in pods):
+            return Why.EXPECTED_ON.of(node=node_name)
+    refused = plan.refused.get(pod.key)
+    if refused is not None and refused.overall is not None and not plan.skipped:
         return Why.QUOTED.of(text=messages.refusal_text(refused.overall))
     return None

@@ -1,4 +1,8 @@
-"""Why the scheduler would not put a pod on a node that an autoscaler adds."""
+"""Why the scheduler would not put a pod on a node that an autoscaler adds.
+
+A new node helps a Pending pod only if it passes the scheduler's filters. The autoscaler models add
+the node to a copy of the cluster, and use this module to run those filters on it.
+"""
 
 from collections.abc import Iterable
 
@@ -11,7 +15,7 @@ from kschedx.replay.engine.traces import PluginResult
 
 
 def rejection(pod: Pod, node: str, cluster: ClusterView, scheduler: Scheduler) -> Reason | None:
-    """Return why the scheduler rejects a node for the pod; None if the pod fits."""
+    """Return why the scheduler rejects the node named `node` for the pod; None if the pod fits."""
     try:
         rules = scheduler.rules(cluster.view(pod), cluster)
         return first_cause(rules.verdicts_on(cluster.nodes[node]))
@@ -20,5 +24,6 @@ def rejection(pod: Pod, node: str, cluster: ClusterView, scheduler: Scheduler) -
 
 
 def first_cause(verdicts: Iterable[PluginResult]) -> Reason | None:
-    """Return the first cause of these verdicts; None if there is none."""
-    return next((Why.CAUSE.of(cause=cause) for each in verdicts for cause in each.causes), None)
+    """Return the first cause of rejection in the results of filter plugins; None if all pass."""
+    causes = (cause for verdict in verdicts for cause in verdict.causes)
+    return next((Why.CAUSE.of(cause=cause) for cause in causes), None)

@@ -1,4 +1,9 @@
-"""Whether an autoscaler would add a node for a pod. `diagnosis.explain.autoscaling` words it."""
+"""The answer to "will the autoscaler add a node for this Pending pod?", as data without wording.
+
+The models of Karpenter and Cluster Autoscaler both return a `ScaleUp`. It has either the expected
+node, or the reason why each group adds none. "Group" stands for a NodePool of Karpenter as well as
+for a node group of Cluster Autoscaler. `diagnosis.explain.autoscaling` puts the answer into words.
+"""
 
 from __future__ import annotations
 
@@ -44,23 +49,23 @@ class GroupAnswer(Record):
     decided: bool = True
     """Whether the snapshot has enough information about the group to decide."""
     remedy: Reason | None = None
-    """What would help, if no edit can make that change."""
+    """What would help, if it is not a change that kschedx can simulate; usually None."""
     closeness: int = 0
     """A score for how close this group is to adding a node for the pod; higher is closer."""
     obstacle: Obstacle | None = None
     """The limit or failure that stops this group from adding a suitable node; None if none does."""
     is_own: bool = True
-    """False if the pod is meant for other groups, so that no short answer speaks of this one."""
+    """Whether the pod is meant for this group. If not, a short answer does not mention it."""
 
 
 class OwnPool(Record):
-    """A NodePool that a pod is meant for, or that comes closest to that."""
+    """A NodePool that a pod is meant for, by its labels and taints, or that comes closest."""
 
     name: str
     is_selected: bool
-    """Whether its labels suit the pod, apart from zones, sizes and capacity types."""
+    """Whether the pod selects the pool's labels, apart from zones, sizes and capacity types."""
     untolerated: tuple[str, ...]
-    """The keys of its taints that the pod does not tolerate."""
+    """The keys of the pool's taints that the pod does not tolerate."""
 
     @property
     def suits(self) -> bool:
@@ -71,7 +76,7 @@ class ExpectedNode(Record):
     """The node that the autoscaler would add, or is adding."""
 
     pools: tuple[str, ...]
-    """Its NodePool, or the pools of the node groups that it may come in."""
+    """The name of the node's NodePool, or of each pool that the node may be added to."""
     instance_types: tuple[str, ...] = ()
     """The possible instance types, cheapest first; empty if the node group determines the type."""
     price: float = 0.0
@@ -83,9 +88,9 @@ class ExpectedNode(Record):
     source: str = ""
     """With Karpenter, the name of the starting NodeClaim or node, or else of the NodePool."""
     has_registered: bool = False
-    """Whether `source` is a node."""
+    """Whether `source` names a node that has registered, and not a NodeClaim or NodePool."""
     delay_seconds: int = 0
-    """The age that the pod must have, by its annotation, before the node is ordered."""
+    """How old the pod must be before the node is ordered, as an annotation of the pod demands."""
 
 
 class ScaleUp(Record):
@@ -108,10 +113,11 @@ class ScaleUp(Record):
     notes: tuple[Reason, ...] = ()
     """Notes on the data behind this prediction, and on autoscaler messages that may mislead."""
     other_obstacles: frozenset[Obstacle] = frozenset()
-    """What holds back the node groups that would not take the pod anyway."""
+    """The limits and failures of the groups that would not take the pod anyway."""
     suitable_groups: tuple[NodeGroupStatus, ...] = ()
-    """The node groups whose nodes suit the pod, unless other pods or its zone are in the way."""
+    """The node groups whose nodes suit the pod, if rules that depend on other nodes are ignored."""
     own_pools: tuple[OwnPool, ...] = ()
+    """With Karpenter, the NodePools that the pod is meant for."""
     has_other_pools: bool = False
     """Whether there are NodePools beside `own_pools`."""
     other: ScaleUp | None = None
@@ -141,12 +147,13 @@ class ScaleUp(Record):
 
     @property
     def nearest(self) -> GroupAnswer | None:
-        """The node group that is most likely to add a node; None if there are no groups."""
-        return max(
-            self.answers,
-            key=lambda each: (not each.decided, each.is_own, bool(each.obstacle), each.closeness),
-            default=None,
-        )
+        """The answer of the group that is most likely to add a node; None if there is no group."""
+
+        def likelihood(answer: GroupAnswer) -> tuple[bool, bool, bool, int]:
+            # An undecided group may add a node. One with an obstacle would, if that were gone.
+            return not answer.decided, answer.is_own, bool(answer.obstacle), answer.closeness
+
+        return max(self.answers, key=likelihood, default=None)
 
 
 ReplayAutoscaler = Callable[[Pod], ScaleUp]

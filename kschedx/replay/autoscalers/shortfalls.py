@@ -1,17 +1,22 @@
-"""What a NodePool lacks to add a node for a pod. Its fixes are made from that."""
+"""What a NodePool of Karpenter lacks to add a node for a pod.
+
+For example, a NodePool may allow only small instance types, or its CPU limit may be reached. From
+such a shortfall, kschedx builds the fix that it suggests: a patch of the NodePool.
+"""
 
 from kschedx.base.record import Record
 
 
 class MoreValues(Record):
-    """Values of a label that one of a NodePool's requirements excludes, and that pods need."""
+    """The values of a label that pods need, and that a requirement of a NodePool excludes."""
 
     place: int
-    """The index of the requirement."""
+    """The index of the requirement in the NodePool's list of requirements."""
     label: str
     added: tuple[str, ...]
+    """The label values that have to be allowed."""
     values: tuple[str, ...]
-    """The `values` with which the requirement allows them."""
+    """The requirement's new field `values`, with which it allows those in `added`."""
 
 
 class NodePoolShortfall(Record):
@@ -19,5 +24,6 @@ class NodePoolShortfall(Record):
 
     node_pool: str
     requirements: tuple[MoreValues, ...]
+    """The requirements that have to allow more values."""
     limits: tuple[tuple[str, str], ...]
-    """The least amount of each limit that is too low, as (resource, quantity)."""
+    """Each limit that is too low, as (resource, the lowest quantity that is enough)."""

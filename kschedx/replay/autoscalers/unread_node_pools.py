@@ -1,4 +1,8 @@
-"""The fallback for a cluster that has Karpenter nodes, but whose NodePools were not read."""
+"""The fallback for a cluster that has Karpenter nodes, but whose NodePools were not read.
+
+This happens if the user's files or permissions do not cover NodePools. kschedx must then not claim
+that a Pending pod gets no new node, so it reports that the answer is unknown.
+"""
 
 from collections.abc import Sequence
 
@@ -15,12 +19,12 @@ from kschedx.replay.autoscalers.scale_up import IGNORES_DAEMON_PODS, GroupAnswer
 class UnreadNodePools(Autoscaler):
     """A stand-in for the Karpenter model, used if the NodePools were not read.
 
-    It answers "unknown" for every pod and plans no nodes.
+    It plans no nodes, and answers "unknown" for every pod that Karpenter would consider.
     """
 
     def __init__(self, cluster: ClusterView) -> None:
         labels = (node.labels for node in cluster.nodes.values())
-        self._names = sorted(
+        self._pool_names = sorted(
             {node_labels[NODE_POOL] for node_labels in labels if NODE_POOL in node_labels}
         )
 
@@ -28,7 +32,7 @@ class UnreadNodePools(Autoscaler):
         if is_one_per_node(pod):
             return ScaleUp(KARPENTER, reason=IGNORES_DAEMON_PODS)
         answers = (
-            GroupAnswer(name, Reason(Why.POOL_NOT_READ), decided=False) for name in self._names
+            GroupAnswer(name, Reason(Why.POOL_NOT_READ), decided=False) for name in self._pool_names
         )
         return ScaleUp(KARPENTER, answers=tuple(answers))
 

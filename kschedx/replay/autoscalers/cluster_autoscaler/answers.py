@@ -1,4 +1,12 @@
-"""What Cluster Autoscaler does for one pod, and which nodes it orders for all waiting pods."""
+"""What Cluster Autoscaler does for one pod, and which nodes it orders for all waiting pods.
+
+For one pod, each node group is first asked whether its next node would take the pod. If one would,
+the autoscaler's loop is replayed for all waiting pods, because others may use up the group's room.
+The real autoscaler picks at random among equally good groups, so there can be several "runs".
+
+A `Template` describes a node that a group may get, and `EqualPods` are interchangeable waiting
+pods. "Expendable" pods have such a low priority that the autoscaler treats their room as free.
+"""
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cache
@@ -37,9 +45,9 @@ from kschedx.replay.autoscalers.reasons import Reason, Why
 from kschedx.replay.autoscalers.scale_up import OTHERS, ExpectedNode, GroupAnswer, Obstacle, ScaleUp
 from kschedx.replay.engine.scheduler import Scheduler
 
-_NO_ANSWER: Final = ScaleUp(CLUSTER_AUTOSCALER)
+_EMPTY_ANSWER: Final = ScaleUp(CLUSTER_AUTOSCALER)
 _MAX_PODS_TIMES_NODES: Final = 500_000
-"""With more work than that, a pod's answer leaves out the other waiting pods."""
+"""A limit on the work of a replay. Above it, a pod's answer ignores the other waiting pods."""
 
 Templates = Mapping[NodeGroup, Sequence[Template]]
 
@@ -50,53 +58,82 @@ class NodeGroupAnswers(Autoscaler):
     def __init__(self, cluster: ClusterView, scheduler: Scheduler) -> None:
         self._cluster = cluster
         self._scheduler = scheduler
-        self._status = status = autoscaler_status(cluster.snapshot)
-        self._stopped = status is not None and status.cluster_wide.health.status == "Unhealthy"
+        status = autoscaler_status(cluster.snapshot)
+        self._status = status
+        """The content of the autoscaler's status ConfigMap; None if it was not read."""
+        # The autoscaler does nothing while too many nodes of the cluster are not ready.
+        self._is_cluster_unhealthy = (
+            status is not None and status.cluster_wide.health.status == "Unhealthy"
+        )
         self._groups = node_groups(cluster)
         self._templates = cache(self._templates_by)
 
     @cached_property
-    def _seen(self) -> ClusterView:
+    def _autoscaler_view(self) -> ClusterView:
+        """The cluster as the autoscaler sees it, without the expendable pods."""
         return without_expendable_pods(self._cluster)
 
     def _templates_by(self, keys: frozenset[str]) -> Templates:
-        """Return the templates of each group, for pods that select these labels."""
-        return {g: templates_of(g, self._groups, keys, self._seen) for g in self._groups}
+        """Return the templates of each group, for pods that select nodes by the label `keys`."""
+        return {
+            group: templates_of(group, self._groups, keys, self._autoscaler_view)
+            for group in self._groups
+        }
 
-    def _orchestrator(self, pods: Sequence[EqualPods]) -> Orchestrator:
-        keys = frozenset(key for equal in pods for key in selected_keys(equal.pods[0].pod))
-        known = {g: each for g, each in self._templates(keys).items() if each and g.statuses}
-        return Orchestrator(pods, known, self._seen, self._scheduler)
+    def _orchestrator(self, pod_sets: Sequence[EqualPods]) -> Orchestrator:
+        """Prepare the autoscaler's loop, with the groups that have a status and a template."""
+        keys = frozenset(key for equal in pod_sets for key in selected_keys(equal.pods[0].pod))
+        usable = {
+            group: templates
+            for group, templates in self._templates(keys).items()
+            if templates and group.statuses
+        }
+        return Orchestrator(pod_sets, usable, self._autoscaler_view, self._scheduler)
 
-    def _to_help(self, pods: Iterable[PodView]) -> list[EqualPods]:
-        return pods_to_help(pods, self._seen, self._scheduler)
+    def _pods_to_help(self, pods: Iterable[PodView]) -> list[EqualPods]:
+        return pods_to_help(pods, self._autoscaler_view, self._scheduler)
 
     # All pods
 
     def plans(self, pods: Sequence[Pod]) -> Sequence[Sequence[AddedNode]]:
-        """Return the nodes that each random choice leads to, those for the fewest pods first."""
-        if self._stopped:
+        """Return the new nodes for each outcome of the autoscaler's random choices.
+
+        The outcome that helps the fewest pods comes first.
+        """
+        if self._is_cluster_unhealthy:
             return [()]
-        kinds = self._to_help(map(self._cluster.view, pods))
-        runs = sorted(self._orchestrator(kinds).orders(), key=lambda run: len(run.packing.placed))
-        is_tight = len(runs[0].packing.placed) < len(runs[-1].packing.placed) or any(
+        pod_sets = self._pods_to_help(map(self._cluster.view, pods))
+        runs = self._orchestrator(pod_sets).orders()
+        runs = sorted(runs, key=lambda run: len(run.packing.placed))
+        # Room is scarce if some choices help fewer pods than others, or if a group gets full.
+        is_room_scarce = len(runs[0].packing.placed) < len(runs[-1].packing.placed) or any(
             run.fills(group) for run in runs for group in run.counts
         )
-        # With room to spare, only the zones or the sizes of the nodes differ.
-        distinct = {frozenset(run.counts.items()): run for run in runs[::-1] if is_tight}
-        runs = [run for run in runs if run in distinct.values()] or runs[:1]
-        interact = len(self._cluster.waiting) > 1 and not (len(kinds) == 1 and kinds[0].is_local)
-        is_contested = bool(runs[1:]) or (is_tight and interact)
-        return [list(self._nodes_of(run, kinds, is_contested=is_contested)) for run in runs]
+        if is_room_scarce:
+            first_by_node_counts: dict[frozenset[tuple[NodeGroup, int]], AutoscalerRun] = {}
+            for run in runs:
+                first_by_node_counts.setdefault(frozenset(run.counts.items()), run)
+            runs = list(first_by_node_counts.values())
+        else:  # With room to spare, only the zones or the sizes of the nodes differ.
+            runs = runs[:1]
+        # Equal pods whose rules look only at their own node can swap places without any effect.
+        are_interchangeable = len(pod_sets) == 1 and pod_sets[0].is_local
+        pods_compete = len(self._cluster.waiting) > 1 and not are_interchangeable
+        is_contested = len(runs) > 1 or (is_room_scarce and pods_compete)
+        return [list(self._added_nodes(run, pod_sets, is_contested=is_contested)) for run in runs]
 
-    def _nodes_of(
-        self, run: AutoscalerRun, kinds: Sequence[EqualPods], *, is_contested: bool
+    def _added_nodes(
+        self, run: AutoscalerRun, pod_sets: Sequence[EqualPods], *, is_contested: bool
     ) -> Iterator[AddedNode]:
-        on_node: dict[str, list[Pod]] = {name: [] for name in run.packing.added}
-        for pod in (pod for equal in kinds for pod in equal.pods):
-            on_node.get(run.packing.placed.get(pod.key, ""), []).append(pod.pod)
+        """Yield the nodes that one run adds, each with the pods that it has put there."""
+        pods_by_node: dict[str, list[Pod]] = {name: [] for name in run.packing.added}
+        for equal in pod_sets:
+            for view in equal.pods:
+                node_name = run.packing.placed.get(view.key, "")
+                if node_name in pods_by_node:
+                    pods_by_node[node_name].append(view.pod)
         for name, template in run.packing.added.items():
-            pods = on_node[name]
+            pods = pods_by_node[name]
             yield AddedNode(
                 run.packing.node(name).node,
                 template.like.node,
@@ -108,27 +145,28 @@ class NodeGroupAnswers(Autoscaler):
 
     @cached_property
     def _unknown_groups(self) -> list[NodeGroup]:
-        """The groups that may grow, and have no node to copy."""
+        """The groups that may grow, but have no existing node that shows what a new one is like."""
         templates = self._templates(frozenset())
         return [group for group in self._groups if group.headroom and not templates[group]]
 
     def _unknown_group_for(self, pod: Pod) -> str:
+        """Return the name of an unknown group that is not ruled out for the pod; else empty."""
         groups = self._unknown_groups
         snapshot = self._cluster.snapshot
         return next((group.name for group in groups if not why_unusable(group, pod, snapshot)), "")
 
     def _delay_left(self, pod: Pod) -> int:
+        """Return the seconds that are left of the scale-up delay in the pod's annotation."""
         if not (delay := delay_of(pod)):
             return 0
-        return max(
-            delay - (age_of(pod.metadata.creation_timestamp, self._cluster.calendar) or 0), 0
-        )
+        age = age_of(pod.metadata.creation_timestamp, self._cluster.calendar) or 0
+        return max(delay - age, 0)
 
     def may_add_for(self, pod: Pod) -> bool:
         return any(group.headroom or group.upcoming for group in self._suitable_groups(pod))
 
     def _suitable_groups(self, pod: Pod) -> Iterator[NodeGroup]:
-        """Yield the groups with a template that the pod does not reject whatever other pods do."""
+        """Yield the groups with a template that passes the filters which look only at one node."""
         rules = self._scheduler.rules_if_tried(self._cluster.view(pod), self._cluster)
         for group, templates in self._templates(frozenset(selected_keys(pod))).items():
             nodes = (template.example for template in templates if group.statuses)
@@ -138,116 +176,149 @@ class NodeGroupAnswers(Autoscaler):
     # One pod
 
     def answer(self, pod: Pod) -> ScaleUp:
-        if reason := Reason(Why.CLUSTER_UNHEALTHY) if self._stopped else why_ignored(pod):
-            return replace(_NO_ANSWER, reason=reason)
+        if self._is_cluster_unhealthy:
+            return replace(_EMPTY_ANSWER, reason=Reason(Why.CLUSTER_UNHEALTHY))
+        if reason := why_ignored(pod):
+            return replace(_EMPTY_ANSWER, reason=reason)
+        # The field `autoscaler_status` is set only while the autoscaler is initializing.
         if self._status is not None and self._status.autoscaler_status:
             return self._initializing(self._status.time)
         answers = {
             group: self._next_nodes.answer(group, templates, pod)
             for group, templates in self._templates(frozenset(selected_keys(pod))).items()
         }
-        suitable = tuple(part for group in self._suitable_groups(pod) for part in group.statuses)
-        found = replace(_NO_ANSWER, reported=self._status is not None, suitable_groups=suitable)
+        suitable = tuple(
+            status for group in self._suitable_groups(pod) for status in group.statuses
+        )
+        base = replace(_EMPTY_ANSWER, reported=self._status is not None, suitable_groups=suitable)
+        # These groups would add a node for the pod if it were the only waiting one.
         willing = [group for group, answer in answers.items() if not answer.reason]
-        equal = self._equal_to.get(pod.key) if willing and self._status else None
+        if not willing:
+            return self._without_node(base, answers)
+        equal = self._equal_pods_by_key.get(pod.key) if self._status else None
+        # The replay of all waiting pods does not cover a changed version of the pod.
         if equal is not None and self._cluster.waiting[pod.key].pod == pod:
-            return self._among_others(found, equal, answers)
-        if willing:
-            return self._with_node(found, willing, pod)
-        return self._declined(found, answers)
+            return self._answer_with_competition(base, equal, answers)
+        return self._with_node(base, willing, pod)
 
     def _initializing(self, since: str) -> ScaleUp:
+        """Return the undecided answer for an autoscaler that has not read its node groups yet."""
         age = age_of(since, self._cluster.calendar) or 0
         is_late = age > RETRY_SECONDS
         why = Why.STILL_INITIALIZING.of(age=age) if is_late else Reason(Why.INITIALIZING)
         unknown = GroupAnswer(OTHERS, why, decided=False)
-        return replace(_NO_ANSWER, reported=False, answers=(unknown,))
+        return replace(_EMPTY_ANSWER, reported=False, answers=(unknown,))
 
     @cached_property
     def _next_nodes(self) -> NextNodes:
-        packing = Packing(self._seen, self._scheduler)
+        packing = Packing(self._autoscaler_view, self._scheduler)
         return NextNodes(packing, self._scheduler, reports=self._status is not None)
 
     @cached_property
-    def _equal_to(self) -> dict[str, EqualPods]:
-        """The waiting pods that are equal to each, by its key."""
+    def _equal_pods_by_key(self) -> dict[str, EqualPods]:
+        """The set of equal pods of each waiting pod; empty if replaying them all is too slow."""
         waiting = self._cluster.waiting
         nodes = self._cluster.nodes
-        is_too_slow = len(waiting) * (len(nodes) + len(waiting)) > _MAX_PODS_TIMES_NODES
-        kinds = () if is_too_slow else self._to_help(waiting.values())
-        return {pod.key: equal for equal in kinds for pod in equal.pods}
+        if len(waiting) * (len(nodes) + len(waiting)) > _MAX_PODS_TIMES_NODES:
+            return {}
+        pod_sets = self._pods_to_help(waiting.values())
+        return {pod.key: equal for equal in pod_sets for pod in equal.pods}
 
     @cached_property
-    def _freed(self) -> frozenset[str]:
+    def _nodes_with_expendable_pods(self) -> frozenset[str]:
         """The nodes that have more room without their expendable pods."""
-        return frozenset(changed_keys(self._cluster.nodes, self._seen.nodes))
+        return frozenset(changed_keys(self._cluster.nodes, self._autoscaler_view.nodes))
 
     @cached_property
-    def _ends(self) -> list[AutoscalerRun]:
-        return self._orchestrator(list(dict.fromkeys(self._equal_to.values()))).ends(self._freed)
+    def _final_runs(self) -> list[AutoscalerRun]:
+        """The possible final states for all waiting pods, once the scheduler has placed them."""
+        pod_sets = list(dict.fromkeys(self._equal_pods_by_key.values()))
+        return self._orchestrator(pod_sets).ends(self._nodes_with_expendable_pods)
 
-    def _among_others(
-        self, found: ScaleUp, equal: EqualPods, answers: Mapping[NodeGroup, GroupAnswer]
+    def _answer_with_competition(
+        self, base: ScaleUp, equal: EqualPods, answers: Mapping[NodeGroup, GroupAnswer]
     ) -> ScaleUp:
-        """Return the answer for equal pods that a new node would take, if they got it."""
+        """Return the answer for pods that a new node would take, given the other waiting pods.
+
+        `answers` has the result of each group for one of these pods alone.
+        """
         pod = equal.pods[0]
-        willing = [group for group, each in answers.items() if not each.reason]
-        # Which of a controller's pods get the last nodes is chance, so they share one answer.
-        owner = pod.namespace, pod.pod.metadata.controller or pod.key
-        family = [
-            each
-            for each in dict.fromkeys(self._equal_to.values())
-            if (each.pods[0].namespace, each.pods[0].pod.metadata.controller) == owner
-        ]
-        gained = [
-            run.groups_of(equal) or {g for e in family for g in run.groups_of(e) if g in willing}
-            for run in self._ends
-        ]
-        caused = [run.groups_grown_for(equal) for run in self._ends]
-        if all(got or asked for got, asked in zip(gained, caused, strict=True)):
-            groups = set[NodeGroup]().union(*(gained if any(gained) else caused))
-            found = self._with_node(found, [g for g in self._groups if g in groups], pod.pod)
-            return found if any(gained) else replace(found, trouble=Reason(Why.TAKEN_BY_OTHERS))
-        may_leave = (self._unknown_group_for(each.pods[0].pod) for each in self._equal_to.values())
-        if any(gained) or any(caused) or any(may_leave):
+        willing = [group for group, answer in answers.items() if not answer.reason]
+        # For each run: the groups whose new nodes the pods get, and those that were grown for them.
+        siblings = self._sets_with_same_controller(pod)
+        received = [_groups_received(run, equal, siblings, willing) for run in self._final_runs]
+        triggered = [run.groups_grown_for(equal) for run in self._final_runs]
+
+        if all(got or grown for got, grown in zip(received, triggered, strict=True)):
+            groups = set[NodeGroup]().union(*(received if any(received) else triggered))
+            in_order = [group for group in self._groups if group in groups]
+            scale_up = self._with_node(base, in_order, pod.pod)
+            if any(received):
+                return scale_up
+            return replace(scale_up, trouble=Reason(Why.TAKEN_BY_OTHERS))
+
+        # The result is open if only some runs help, or if waiting pods may go to an unknown group.
+        unknown_groups = (
+            self._unknown_group_for(other.pods[0].pod) for other in self._equal_pods_by_key.values()
+        )
+        if any(received) or any(triggered) or any(unknown_groups):
             why = Reason(Why.WINNER_UNKNOWN)
-            lost = {g: GroupAnswer(g.name, why, decided=False) for g in willing}
-            return self._declined(found, {**answers, **lost})
+            undecided = {group: GroupAnswer(group.name, why, decided=False) for group in willing}
+            return self._without_node(base, {**answers, **undecided})
         if node := self._free_node(equal):
-            return replace(found, reason=Why.ROOM_OF_EXPENDABLE.of(node=node))
-        if any(pod.key in run.packing.placed for run in self._ends):  # it needs no new node
-            return self._with_node(found, willing, pod.pod)
-        return self._declined(found, {**answers, **{g: self._taken(g) for g in willing}})
+            return replace(base, reason=Why.ROOM_OF_EXPENDABLE.of(node=node))
+        if any(pod.key in run.packing.placed for run in self._final_runs):  # it needs no new node
+            return self._with_node(base, willing, pod.pod)
+        lost = {group: self._lost_to_other_pods(group) for group in willing}
+        return self._without_node(base, {**answers, **lost})
+
+    def _sets_with_same_controller(self, pod: PodView) -> list[EqualPods]:
+        """Return the sets of waiting pods that have the controller of `pod`; empty without one."""
+        owner = pod.namespace, pod.pod.metadata.controller or pod.key
+        return [
+            equal
+            for equal in dict.fromkeys(self._equal_pods_by_key.values())
+            if (equal.pods[0].namespace, equal.pods[0].pod.metadata.controller) == owner
+        ]
 
     def _free_node(self, equal: EqualPods) -> str:
-        """Return a node that the pods fit only without its expendable pods; empty if none."""
-        rules = self._scheduler.rules_if_tried(equal.pods[0], self._seen) if self._freed else None
-        fitting = (name for name in self._freed if rules and rules.fits(self._seen.nodes[name]))
+        """Return a node that the pods would fit without its expendable pods; empty if none."""
+        names = self._nodes_with_expendable_pods
+        cluster = self._autoscaler_view
+        rules = self._scheduler.rules_if_tried(equal.pods[0], cluster) if names else None
+        fitting = (name for name in names if rules and rules.fits(cluster.nodes[name]))
         return min(fitting, default="")
 
-    def _taken(self, group: NodeGroup) -> GroupAnswer:
+    def _lost_to_other_pods(self, group: NodeGroup) -> GroupAnswer:
         """Return the answer of a group whose new nodes only take other waiting pods."""
-        if not all(run.fills(group) for run in self._ends):
+        if not all(run.fills(group) for run in self._final_runs):
             return GroupAnswer(group.name, Reason(Why.REJECTS_AFTER_OTHERS))
         why = Reason(Why.FILLED_BY_OTHERS, group.limit)
+        # The closeness is the same as for a suitable group that is at its maximum already.
         return GroupAnswer(group.name, why, closeness=2, obstacle=Obstacle.LIMIT)
 
-    def _with_node(self, found: ScaleUp, groups: Sequence[NodeGroup], pod: Pod) -> ScaleUp:
-        starting = [group for group in groups if group.upcoming]
-        pools = tuple(dict.fromkeys(group.pool for group in starting or groups))
-        count = sum(group.upcoming for group in starting)
-        node = ExpectedNode(pools, starting=count, delay_seconds=0 if count else delay_of(pod))
-        if count == 1 and starting[0].starting:
-            node = replace(node, source=starting[0].starting[0], has_registered=True)
-        return replace(found, node=node)
+    def _with_node(self, base: ScaleUp, groups: Sequence[NodeGroup], pod: Pod) -> ScaleUp:
+        """Return `base` with a node from one of `groups`, preferring those that grow already."""
+        growing = [group for group in groups if group.upcoming]
+        pools = tuple(dict.fromkeys(group.pool for group in growing or groups))
+        upcoming = sum(group.upcoming for group in growing)
+        delay = 0 if upcoming else delay_of(pod)
+        node = ExpectedNode(pools, starting=upcoming, delay_seconds=delay)
+        if upcoming == 1 and (registered_names := growing[0].starting):
+            node = replace(node, source=registered_names[0], has_registered=True)
+        return replace(base, node=node)
 
-    def _declined(self, found: ScaleUp, answers: Mapping[NodeGroup, GroupAnswer]) -> ScaleUp:
-        unsuitable = (g for g, answer in answers.items() if not answer.closeness and answer.decided)
+    def _without_node(self, base: ScaleUp, answers: Mapping[NodeGroup, GroupAnswer]) -> ScaleUp:
+        """Return `base` with each group's reason for adding no node."""
+        # A closeness of 0 means that the group's nodes would not take the pod anyway.
+        unsuitable = (
+            group for group, answer in answers.items() if answer.decided and not answer.closeness
+        )
         return replace(
-            found,
+            base,
             answers=(*self._other_groups(), *answers.values()),
             other_obstacles=frozenset(filter(None, (group.obstacle for group in unsuitable))),
-            retries=any(group.in_backoff and each.closeness for group, each in answers.items()),
+            retries=any(group.in_backoff and answer.closeness for group, answer in answers.items()),
         )
 
     def _other_groups(self) -> Iterator[GroupAnswer]:
@@ -259,5 +330,20 @@ class NodeGroupAnswers(Autoscaler):
             yield GroupAnswer(OTHERS, Reason(Why.STATUS_NOT_READ), decided=False)
 
 
+def _groups_received(
+    run: AutoscalerRun, equal: EqualPods, siblings: list[EqualPods], willing: list[NodeGroup]
+) -> set[NodeGroup]:
+    """Return the groups whose new nodes take the pods `equal` in one run.
+
+    Which of a controller's pods get the last nodes is chance, so they share one answer. If `equal`
+    gets no node, the result has those of the `willing` groups that take its `siblings`.
+    """
+    if groups := run.groups_of(equal):
+        return groups
+    of_siblings = {group for sibling in siblings for group in run.groups_of(sibling)}
+    return of_siblings.intersection(willing)
+
+
 def _creator_of(view: NodeView) -> tuple[str]:
+    """Return the key by which to group a node: the cloud feature that created its group, or ""."""
     return (group_creator((view.node,)),)
