@@ -1,7 +1,11 @@
-"""Filter results: of one plugin, of all plugins on one node, and of many nodes in groups.
+"""Record why each node accepts or rejects a pod.
 
-Thousands of nodes reject a pod in only a few ways. What does not depend on amounts, such as the
-free cpu, is therefore worked out once for each group instead of once for each node.
+A "trace" is the result of all filter plugins for one pod on one node. It has a "verdict" for each
+plugin that did not accept the pod, and each verdict lists its causes, such as too little cpu.
+
+Thousands of nodes reject a pod in only a few ways, so `Traces` stores them in groups whose causes
+differ only in amounts, such as the free cpu. Whatever does not depend on the amounts is worked out
+once for each group instead of once for each node.
 """
 
 from __future__ import annotations
@@ -28,7 +32,7 @@ from kschedx.replay.engine.causes.cause import FITS, NOT_CHECKED, Cause, FilterR
 from kschedx.replay.engine.causes.room import InsufficientResource
 
 _MAX_GROUPS_TO_SEARCH: Final = 64
-"""Up to so many groups, one node's result is found without making those of all nodes."""
+"""Up to this many groups, a lookup searches the groups instead of building every node's trace."""
 
 
 class PluginResult(Record):
@@ -39,6 +43,7 @@ class PluginResult(Record):
 
     @property
     def outcome(self) -> FilterResult:
+        """The worst outcome among the plugin's causes."""
         worst = FITS
         for cause in self.causes:  # asked for millions of times, and max() is slower
             outcome = cause.outcome
@@ -63,10 +68,15 @@ class NodeTrace(Record):
 
     @property
     def first(self) -> PluginResult | None:
-        """The verdict that the real scheduler reports, which is the first rejection."""
-        for verdict in self.verdicts if len(self.verdicts) > 1 else ():
-            if verdict.outcome > NOT_CHECKED:
-                return verdict
+        """The verdict that the real scheduler reports, which is the first rejection.
+
+        If no plugin rejects the pod, this is the first verdict that says "not checked". It is None
+        if all plugins accept the pod.
+        """
+        if len(self.verdicts) > 1:  # a single verdict is the result, whatever its outcome
+            for verdict in self.verdicts:
+                if verdict.outcome > NOT_CHECKED:
+                    return verdict
         return self.verdicts[0] if self.verdicts else None
 
     @property
@@ -80,10 +90,13 @@ C = TypeVar("C", bound=Cause)
 
 
 class AlikeNodes(Record, dict=True, eq=False):
-    """Nodes that have the same causes in the same order, except for the amounts in them."""
+    """A group of nodes with the same causes in the same order, apart from the amounts in them."""
 
     like: NodeTrace
-    """Filter results with the same plugins and causes. Their node and amounts may be others."""
+    """A template for the traces of the group's nodes: it has the same plugins and kinds of causes.
+
+    Do not rely on its node name or its amounts. Use `example` or `trace_of` for those.
+    """
     causes: dict[str, tuple[Cause, ...]]
     """The causes on each node, by node name, in the cluster's node order."""
     places: list[int]
@@ -91,15 +104,18 @@ class AlikeNodes(Record, dict=True, eq=False):
 
     @cached_property
     def example(self) -> NodeTrace:
+        """The trace of the group's first node."""
         return self.trace_of(next(iter(self.causes)))
 
     def trace_of(self, node: str) -> NodeTrace:
+        """Build the trace of one node of the group from the template and the node's own causes."""
         if node == self.like.node:
             return self.like
+        # The node's causes are stored flat. Each plugin takes as many as it has in the template.
         node_causes = iter(self.causes[node])
         verdicts = [
-            PluginResult(v.plugin, tuple(islice(node_causes, len(v.causes))))
-            for v in self.like.verdicts
+            PluginResult(verdict.plugin, tuple(islice(node_causes, len(verdict.causes))))
+            for verdict in self.like.verdicts
         ]
         return NodeTrace(node, tuple(verdicts), self.like.fits_without_nominated)
 
@@ -119,26 +135,29 @@ _Row = tuple[int, str, Hashable, tuple[Cause, ...]]
 """A node's position, its name, a key that is equal for alike nodes, and its causes."""
 
 
-def _group(rows: Iterable[_Row], like: Callable[[str], NodeTrace]) -> list[AlikeNodes]:
-    """Group the nodes with equal keys. `like` is called with the first node of each group."""
+def _group_nodes(rows: Iterable[_Row], template_of: Callable[[str], NodeTrace]) -> list[AlikeNodes]:
+    """Group the nodes with equal keys.
+
+    `template_of` is called with the name of each group's first node, and gives `AlikeNodes.like`.
+    """
     groups: dict[Hashable, AlikeNodes] = {}
-    for place, name, key, causes in rows:
+    for position, name, key, causes in rows:
         group = groups.get(key)
         if group is None:
-            group = groups[key] = AlikeNodes(like(name), {}, [])
-        group.places.append(place)
+            group = groups[key] = AlikeNodes(template_of(name), {}, [])
+        group.places.append(position)
         group.causes[name] = causes
     return list(groups.values())
 
 
 def _rows_of(traces: Mapping[str, NodeTrace]) -> Iterator[_Row]:
-    for place, (name, trace) in enumerate(traces.items()):
+    for position, (name, trace) in enumerate(traces.items()):
         key: tuple[Hashable, ...] = (trace.fits_without_nominated,)
         causes: tuple[Cause, ...] = ()
         for verdict in trace.verdicts:
             key += (_pattern_of(verdict.plugin, verdict.causes),)
             causes += verdict.causes
-        yield place, name, key, causes
+        yield position, name, key, causes
 
 
 def _pattern_of(plugin: str, causes: Iterable[Cause]) -> Hashable:
@@ -153,7 +172,7 @@ class Traces(Mapping[str, NodeTrace]):
     """The filter results of each evaluated node, by node name, in the cluster's node order."""
 
     def __init__(self, names: Mapping[str, object], alike: Sequence[AlikeNodes]) -> None:
-        """The keys of `names` are the nodes in `alike`, in the cluster's order."""
+        """`alike` has the groups. The keys of `names` are their nodes, in the cluster's order."""
         self._names = names
         self.alike = alike
         """The groups of nodes, in the order of their first nodes."""
@@ -164,17 +183,22 @@ class Traces(Mapping[str, NodeTrace]):
         """Group the results of single nodes, unless they are grouped already."""
         if isinstance(traces, Traces):
             return traces
-        grouped = cls(traces, _group(_rows_of(traces), traces.__getitem__))
+        grouped = cls(traces, _group_nodes(_rows_of(traces), traces.__getitem__))
         grouped._by_node = traces
         return grouped
 
     @cached_property
     def _by_node(self) -> Mapping[str, NodeTrace]:
-        """The results of single nodes. Most explanations need only those of the groups."""
-        return self.merge([(g, {node: g.trace_of(node) for node in g.causes}) for g in self.alike])
+        """The trace of every node. It is built late, as most explanations need only the groups."""
+        traces_by_group = []
+        for group in self.alike:
+            traces = {node: group.trace_of(node) for node in group.causes}
+            traces_by_group.append((group, traces))
+        return self.merge(traces_by_group)
 
     def __getitem__(self, name: str) -> NodeTrace:
-        if "_by_node" not in self.__dict__ and len(self.alike) <= _MAX_GROUPS_TO_SEARCH:
+        has_built_all_traces = "_by_node" in self.__dict__  # where cached_property stores them
+        if not has_built_all_traces and len(self.alike) <= _MAX_GROUPS_TO_SEARCH:
             for group in self.alike:
                 if name in group.causes:
                     return group.trace_of(name)
@@ -200,62 +224,76 @@ class Traces(Mapping[str, NodeTrace]):
 
     @cached_property
     def causes(self) -> Mapping[str, tuple[Cause, ...]]:
+        """The causes on each node, by node name."""
         return self.merge([(group, group.causes) for group in self.alike])
 
     def with_outcome(self, outcome: FilterResult) -> tuple[str, ...]:
+        """Return the names of the nodes that have this outcome, in the cluster's order."""
         return self.nodes_in(group for group in self.alike if group.like.outcome is outcome)
 
     @cached_property
     def insufficient(self) -> Mapping[str, Mapping[str, InsufficientResource]]:
-        """The nodes that have too little of each resource, by resource and node, in no order."""
-        found: dict[str, dict[str, Any]] = {}
+        """The causes that report too little of a resource, by resource and node, in no order."""
+        by_resource: dict[str, dict[str, Any]] = {}
         for group in self.alike:
             for index, cause in enumerate(group.example.causes):
                 if isinstance(cause, InsufficientResource):
-                    found.setdefault(cause.resource, {}).update(group.cause_at(index))
-        return found
+                    by_resource.setdefault(cause.resource, {}).update(group.cause_at(index))
+        return by_resource
 
     def examples(self, kind: type[C]) -> list[C]:
         """Return the causes of this type on the first node of each group."""
         return [c for group in self.alike for c in group.example.causes if isinstance(c, kind)]
 
     def split_by(self, *sets: Collection[str]) -> Sequence[AlikeNodes]:
-        """Return the groups like `alike`, but with none that mixes a set's nodes with others."""
+        """Return the groups of `alike`, split further by the given sets of node names.
+
+        Each resulting group is either entirely inside or entirely outside each of the sets.
+        """
         if not any(sets):
             return self.alike
 
         def split(group: AlikeNodes) -> list[AlikeNodes]:
-            keys = zip(*(map(names.__contains__, group.causes) for names in sets), strict=True)
+            # A node's key has one bool for each set, which tells whether the node is in that set.
+            memberships = (map(names.__contains__, group.causes) for names in sets)
+            keys = zip(*memberships, strict=True)
             rows = zip(group.places, group.causes, keys, group.causes.values(), strict=True)
-            return _group(rows, lambda _: group.like)
+            return _group_nodes(rows, lambda _: group.like)
 
         return sorted(chain(*map(split, self.alike)), key=lambda group: group.places[0])
 
     def merge(self, parts: Sequence[tuple[AlikeNodes, Mapping[str, T]]]) -> Mapping[str, T]:
-        """Merge the values that some groups have for their nodes, in the cluster's node order."""
+        """Merge pairs of (group, value by node name) into one mapping in the cluster's order."""
         if len(parts) == 1:
-            return parts[0][1]
+            _, values = parts[0]
+            return values
+        # Inserting the keys first fixes their order.
         merged: dict[str, Any] = dict.fromkeys(self.nodes_in(group for group, _ in parts))
         for _, values in parts:
             merged.update(values)
         return merged
 
     def nodes_in(self, groups: Iterable[AlikeNodes]) -> tuple[str, ...]:
+        """Return the names of the nodes in these groups, in the cluster's order."""
         wanted = frozenset(groups)
         if sum([len(group.places) for group in wanted]) == len(self):
-            return self._ordered
+            return self._names_in_order
         if wanted not in self._nodes_in:  # an explanation asks for the same groups several times
-            places = sorted(chain.from_iterable(group.places for group in wanted))
-            self._nodes_in[wanted] = tuple(map(self._ordered.__getitem__, places))
+            positions = sorted(chain.from_iterable(group.places for group in wanted))
+            self._nodes_in[wanted] = tuple(map(self._names_in_order.__getitem__, positions))
         return self._nodes_in[wanted]
 
     @cached_property
-    def _ordered(self) -> tuple[str, ...]:
+    def _names_in_order(self) -> tuple[str, ...]:
         return tuple(self._names)
 
 
 class TracesBuilder:
-    """Collects the verdicts of one plugin after another, without results for single nodes."""
+    """Collects the verdicts of one plugin after another, and groups the nodes at the end.
+
+    This avoids creating a `NodeTrace` for every node. Verdicts that differ only in their amounts
+    have the same "pattern" and get the same number. Nodes with the same numbers form a group.
+    """
 
     def __init__(self, nodes: Mapping[str, NodeView], common: tuple[PluginResult, ...]) -> None:
         """`common` has the verdicts that all nodes get first."""
@@ -264,7 +302,7 @@ class TracesBuilder:
         self._verdicts: list[PluginResult] = []
         """One verdict of each pattern."""
         self._numbers: dict[Hashable, tuple[int]] = {}
-        """The position in `_verdicts` of each pattern."""
+        """The index in `_verdicts` of each pattern, as a 1-tuple that can be appended to a key."""
         self._keys: dict[NodeView, tuple[int, ...]] = dict.fromkeys(nodes.values(), ())
         """The numbers of each node's verdicts."""
         self._causes = dict.fromkeys(self._keys, NodeTrace("", common).causes)
@@ -281,16 +319,20 @@ class TracesBuilder:
             self._causes[node] += causes
 
     def build(self, exceptions: Mapping[str, NodeTrace]) -> Traces:
-        """Return the results. For the nodes in `exceptions`, those replace the recorded ones."""
-        for unused, (name, trace) in enumerate(exceptions.items(), len(self._verdicts)):
-            node = self._nodes[name]
-            self._keys[node], self._causes[node] = (unused,), trace.causes  # a group of its own
+        """Return the grouped traces of all nodes.
 
-        def like(name: str) -> NodeTrace:
+        `exceptions` has finished traces by node name, which replace what `add` has recorded.
+        """
+        for unused_number, (name, trace) in enumerate(exceptions.items(), len(self._verdicts)):
+            node = self._nodes[name]
+            self._keys[node] = (unused_number,)  # gives the node a group of its own
+            self._causes[node] = trace.causes
+
+        def template_of(name: str) -> NodeTrace:
             if name in exceptions:
                 return exceptions[name]
             verdicts = [self._verdicts[number] for number in self._keys[self._nodes[name]]]
             return NodeTrace("", (*self._common, *verdicts))
 
         rows = zip(count(), self._nodes, self._keys.values(), self._causes.values())
-        return Traces(self._nodes, _group(rows, like))
+        return Traces(self._nodes, _group_nodes(rows, template_of))

@@ -1,4 +1,9 @@
-"""The cycles of Kueue's scheduler in one cohort tree, until they change nothing more.
+"""Run the cycles of Kueue's scheduler in one tree of cohorts, until they change nothing more.
+
+A cycle takes the first waiting Workload, the "head", of each ClusterQueue, and proposes flavors and
+preemption victims for it. Then it decides about the heads one by one, since they compete for the
+cohort's quota. A head is admitted, evicts other Workloads, stays for the next cycle, or is
+"parked": set aside as inadmissible until quota is given back.
 
 Upstream: kueue pkg/scheduler/{scheduler,fair_sharing_iterator}.go (v0.19.2).
 Differences: full ties, which Kueue breaks by chance, are broken by UID.
@@ -7,7 +12,7 @@ Differences: full ties, which Kueue breaks by chance, are broken by UID.
 from __future__ import annotations
 
 import heapq
-from collections.abc import Hashable, Iterator, Mapping, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Final, NamedTuple
 
@@ -20,9 +25,11 @@ from kschedx.replay.kueue.quota import QuotaNode, members_above
 from kschedx.replay.kueue.results import QueueObstacle, Slot, Usage, WorkloadEviction
 
 MAX_IDLE_CYCLES: Final = 120
-"""The number of cycles without progress after which heads that take turns count as at rest."""
-_UNFIT: Final = (QueueObstacle.NO_FLAVOR, QueueObstacle.NO_VICTIMS)
-_REFUSED: Final = (QueueObstacle.NAMESPACE, QueueObstacle.INVALID_RESOURCES)
+"""The replay stops after this many cycles without progress, even if no state has repeated."""
+_NO_FIT_OBSTACLES: Final = (QueueObstacle.NO_FLAVOR, QueueObstacle.NO_VICTIMS)
+"""The obstacles of a Workload that was tried, and got neither quota nor victims."""
+_REFUSAL_OBSTACLES: Final = (QueueObstacle.NAMESPACE, QueueObstacle.INVALID_RESOURCES)
+"""The obstacles for which Kueue rejects a Workload before it looks at any quota."""
 
 
 class QueueHead(NamedTuple):
@@ -34,114 +41,154 @@ class QueueHead(NamedTuple):
 
 
 def settle(tree: CohortTree, now: float) -> None:
-    """Run cycles until they repeat, and again as long as parked Workloads come back.
+    """Run scheduling cycles until nothing changes, including for parked Workloads that come back.
 
-    Kueue itself never stops, so a waiting head that alternates between flavors may get either.
-    The replay stops where its judge does: at the first state after a cycle that comes again.
+    `now` is recorded as the time at which the admitted Workloads got their quota.
     """
     while True:
-        seen: set[Hashable] = set()
-        heads = _heads(tree)
-        while heads:
-            charge_work(Units.WORKLOAD_QUEUED * len(heads))
-            stop_if_out_of_work()
-            tree.cycles += 1
-            if _AdmissionCycle(tree, now).run(
-                [_nominated(applicant, queue) for applicant, queue in heads]
-            ):
-                seen.clear()
-            heads = _heads(tree)
-            state = tuple(_state(applicant) for applicant, _ in heads)
-            if state in seen or len(seen) == MAX_IDLE_CYCLES:
-                break
-            seen.add(state)
-        for queue in tree.queues if tree.reconciles else ():
-            queue.generation += 1
-        wakes = tree.wakes or tree.reconciles
+        _run_cycles_until_they_repeat(tree, now)
+        if tree.reconciles:
+            for queue in tree.queues:
+                queue.generation += 1
+        should_wake = tree.wakes or tree.reconciles
         tree.wakes = False
         tree.reconciles = False
-        if not wakes or not sum(queue.wake() for queue in tree.queues):
+        if not should_wake:
+            return
+        woken = [queue.wake() for queue in tree.queues]
+        if not any(woken):
             return
 
 
-def _heads(tree: CohortTree) -> list[tuple[Applicant, ClusterQueueState]]:
+def _run_cycles_until_they_repeat(tree: CohortTree, now: float) -> None:
+    """Run cycles until no queue has a head, or the heads are in a state that they had before.
+
+    Kueue itself never stops, so a waiting head that alternates between flavors may get either of
+    them. The replay shows one of the possible results.
+    """
+    seen_states: set[Hashable] = set()
+    heads = _current_heads(tree)
+    while heads:
+        charge_work(Units.WORKLOAD_QUEUED * len(heads))
+        stop_if_out_of_work()
+        tree.cycles += 1
+        proposals = [_nominate_head(applicant, queue) for applicant, queue in heads]
+        made_progress = _AdmissionCycle(tree, now).run(proposals)
+        if made_progress:
+            seen_states.clear()
+        heads = _current_heads(tree)
+        state = tuple(_state_of_head(applicant) for applicant, _ in heads)
+        if state in seen_states or len(seen_states) == MAX_IDLE_CYCLES:
+            break
+        seen_states.add(state)
+
+
+def _current_heads(tree: CohortTree) -> list[tuple[Applicant, ClusterQueueState]]:
     return [(head, queue) for queue in tree.queues if (head := queue.head())]
 
 
-def _state(applicant: Applicant) -> Hashable:
-    """Return what a cycle without progress can change: a head's next flavors, and its status."""
-    tried = applicant.last_try
-    status = tried and (tried.obstacle, *(pod_set.misfits for pod_set in tried.pod_sets))
+def _state_of_head(applicant: Applicant) -> Hashable:
+    """Return all that a cycle without progress can change about a head, to detect repetition.
+
+    That is the result of its last try, and the flavors at which its next try starts.
+    """
+    last_try = applicant.last_try
+    status: Hashable = None
+    if last_try is not None:
+        status = (last_try.obstacle, *(pod_set.misfits for pod_set in last_try.pod_sets))
     return applicant, status, *applicant.starts.items()
 
 
-def _nominated(applicant: Applicant, queue: ClusterQueueState) -> QueueHead:
-    cycle, generation = applicant.tried_at
-    if queue.tree.cycles > cycle + 1 and queue.generation > generation:
-        applicant.starts = {}  # it missed a cycle and its queue has changed: lastAssignmentOutdated
-    applicant.tried_at = queue.tree.cycles, queue.generation
+def _nominate_head(applicant: Applicant, queue: ClusterQueueState) -> QueueHead:
+    """Propose flavors and victims for a head, continuing where its last try has stopped."""
+    tree = queue.tree
+    last_cycle, last_generation = applicant.tried_at
+    missed_a_cycle = tree.cycles > last_cycle + 1
+    if missed_a_cycle and queue.generation > last_generation:
+        # The queue has changed, so start at the first flavor. Upstream: lastAssignmentOutdated.
+        applicant.starts = {}
+    applicant.tried_at = tree.cycles, queue.generation
     search = partial(nominate, applicant, queue, applicant.starts)
-    return QueueHead(
-        applicant, queue, queue.tree.remember((applicant, *applicant.starts.items()), search)
-    )
+    choice = tree.remember((applicant, *applicant.starts.items()), search)
+    return QueueHead(applicant, queue, choice)
 
 
 class _AdmissionCycle:
+    """One scheduling cycle, which decides about the head of each queue in a tree."""
+
     def __init__(self, tree: CohortTree, now: float) -> None:
         self.tree = tree
         self.now = now
         self.claims: list[tuple[Applicant, ClusterQueueState, Usage]] = []
         """The quota that heads have taken or set aside in this cycle."""
         self.targets: list[PreemptionTarget] = []
+        """The victims of the heads that were decided so far."""
         self.preemptors: dict[Applicant, str] = {}
-        """The key of the head that evicts each victim."""
+        """For each victim, the key of the head that evicts it."""
 
     def run(self, heads: list[QueueHead]) -> bool:
         """Decide about the heads. Return whether any was admitted, was parked or evicted others."""
-        decided = [(head, head.choice.result.obstacle) for head in heads if _is_refused(head)]
-        tried = [head for head in heads if not _is_refused(head)]
-        if self.tree.settings.fair_sharing is None:
-            order = iter(
-                sorted(tried, key=lambda head: (head.choice.level, head.applicant.order()))
-            )
-        else:
-            members = members_above(head.queue for head in tried)
-            order = _fair_order(self.tree.root, members, {head.queue: head for head in tried})
-        decided += [(head, self._decide(*head)) for head in order]
+        decisions = [(head, head.choice.result.obstacle) for head in heads if _is_refused(head)]
+        contenders = [head for head in heads if not _is_refused(head)]
+        decisions += [(head, self._decide(*head)) for head in self._order_heads(contenders)]
+        # The claims were only provisional. `_apply` books the quota of the admitted heads.
         for _, queue, usage in self.claims:
             queue.add(usage, -1)
-        return sum(self._apply(*head, obstacle) for head, obstacle in decided) > 0
+        progress = [self._apply(*head, obstacle) for head, obstacle in decisions]
+        return any(progress)
+
+    def _order_heads(self, heads: list[QueueHead]) -> Iterable[QueueHead]:
+        """Return the heads in the order in which Kueue decides about them.
+
+        With fair sharing, the result is lazy, because each decision changes the shares.
+        """
+        if self.tree.settings.fair_sharing is None:
+            # Heads that need not borrow go first. Their level is 0.
+            return sorted(heads, key=lambda head: (head.choice.level, head.applicant.order()))
+        members = members_above(head.queue for head in heads)
+        return _fair_order(self.tree.root, members, {head.queue: head for head in heads})
 
     def _decide(
         self, applicant: Applicant, queue: ClusterQueueState, choice: FlavorChoice
     ) -> QueueObstacle | None:
+        """Check a head's proposal against the claims of earlier heads, and claim its quota.
+
+        Return what keeps the head waiting, or None if it is to be admitted.
+        """
         obstacle = choice.result.obstacle
         usage = choice.usage
         applicant.behind = ""
         if obstacle is QueueObstacle.NO_FLAVOR:
             return obstacle
         if obstacle is QueueObstacle.NO_VICTIMS:
+            # The head keeps quota from later heads, unless its queue can always reclaim it.
             if queue.spec.preemption.reclaim_within_cohort == "Any":
                 return obstacle
-            usage = _set_aside(queue, choice)
+            usage = _quota_to_set_aside(queue, choice)
         else:
             for target in choice.targets:
                 if target.victim in self.preemptors:
                     applicant.behind = self.preemptors[target.victim]
                     return QueueObstacle.VICTIMS_TAKEN
-            if short := _short(queue, usage, choice.targets) and _short(
-                queue, usage, (*self.targets, *choice.targets)
-            ):
-                competitors = (
-                    other for other, _, taken in self.claims if any(map(taken.get, short))
-                )
-                applicant.behind = next((other.key for other in competitors), "")
+            short_slots = _find_short_slots(queue, usage, choice.targets)
+            if short_slots:
+                # Kueue also counts the victims of earlier heads as gone.
+                short_slots = _find_short_slots(queue, usage, (*self.targets, *choice.targets))
+            if short_slots:
+                applicant.behind = self._first_claimant_of(short_slots)
                 return QueueObstacle.QUOTA_TAKEN
             self.targets += choice.targets
             self.preemptors |= {target.victim: applicant.key for target in choice.targets}
         queue.add(usage)
         self.claims.append((applicant, queue, usage))
         return obstacle
+
+    def _first_claimant_of(self, slots: Sequence[Slot]) -> str:
+        """Return the key of the first head that has claimed any of these slots, or ""."""
+        for claimant, _, usage in self.claims:
+            if any(usage.get(slot) for slot in slots):
+                return claimant.key
+        return ""
 
     def _apply(
         self,
@@ -150,51 +197,67 @@ class _AdmissionCycle:
         choice: FlavorChoice,
         obstacle: QueueObstacle | None,
     ) -> bool:
+        """Carry out the decision about a head: admit it, evict its victims, or park it.
+
+        Return False if none of this happened, so that the head simply stays in its place.
+        """
         result = choice.result
         applicant.last_try = (
             result if obstacle is result.obstacle else replace(result, obstacle=obstacle)
         )
+        # After a preemption, Kueue considers every flavor again.
         applicant.starts = {} if obstacle in (None, QueueObstacle.PREEMPTING) else choice.starts
         if obstacle is None:
             queue.dequeue(applicant)
-            applicant.eviction, applicant.queued = None, applicant.created
+            applicant.eviction = None
+            applicant.queued = applicant.created
             applicant.checks = queue.checks_for(result.pod_sets)
             queue.hold(applicant, result.pod_sets, self.now)
             self.tree.reconciles |= queue.nested
             return True
         if obstacle is QueueObstacle.PREEMPTING:
             queue.preemptor = None if queue.strict else applicant
-            fresh = [target for target in choice.targets if target.victim.eviction is None]
-            for victim, holder, reason in fresh:
+            new_targets = [target for target in choice.targets if target.victim.eviction is None]
+            for victim, victim_queue, reason in new_targets:
                 victim.eviction = WorkloadEviction("Preempted", by=applicant.key, preemption=reason)
                 applicant.victims[victim.key] = victim.workload
-                holder.changed()
-            return bool(fresh)
-        if obstacle is QueueObstacle.NAMESPACE or (
-            not queue.strict and not applicant.starts and obstacle in (*_UNFIT, *_REFUSED)
-        ):
-            queue.park(applicant, with_twins=obstacle in _UNFIT)
+                victim_queue.changed()
+            return bool(new_targets)
+        # The head of a StrictFIFO queue stays and blocks the queue, unless its namespace is wrong.
+        has_flavors_to_try = bool(applicant.starts)
+        may_step_aside = not queue.strict and not has_flavors_to_try
+        is_inadmissible = obstacle in (*_NO_FIT_OBSTACLES, *_REFUSAL_OBSTACLES)
+        if obstacle is QueueObstacle.NAMESPACE or (may_step_aside and is_inadmissible):
+            queue.park(applicant, with_twins=obstacle in _NO_FIT_OBSTACLES)
             return True
         return False
 
 
 def _is_refused(head: QueueHead) -> bool:
-    return head.choice.result.obstacle in _REFUSED
+    return head.choice.result.obstacle in _REFUSAL_OBSTACLES
 
 
-def _short(queue: ClusterQueueState, usage: Usage, gone: Sequence[PreemptionTarget]) -> list[Slot]:
-    with without([target for target in gone if not usage.keys().isdisjoint(target.victim.usage)]):
-        return [slot for slot, value in usage.items() if value and value > queue.free(slot)]
+def _find_short_slots(
+    queue: ClusterQueueState, usage: Usage, targets: Sequence[PreemptionTarget]
+) -> list[Slot]:
+    """Return the (flavor, resource) pairs in which `usage` does not fit once `targets` are gone."""
+    relevant = [target for target in targets if not usage.keys().isdisjoint(target.victim.usage)]
+    with without(relevant):
+        return [slot for slot, amount in usage.items() if amount and amount > queue.free(slot)]
 
 
-def _set_aside(queue: ClusterQueueState, choice: FlavorChoice) -> Usage:
-    """Return the quota that a head without victims keeps from the heads after it."""
-    aside = {}
-    for slot, value in choice.usage.items():
+def _quota_to_set_aside(queue: ClusterQueueState, choice: FlavorChoice) -> Usage:
+    """Return the quota that a head without victims keeps from the heads after it.
+
+    That is its request, up to the queue's unused nominal quota. A head that borrows may go up to
+    the borrowingLimit. Upstream: quotaResourcesToReserve.
+    """
+    reserved = {}
+    for slot, amount in choice.usage.items():
         limit = queue.borrowing_limit.get(slot) if choice.level else 0
-        room = value if limit is None else queue.total.get(slot, 0) + limit - queue.used[slot]
-        aside[slot] = max(0, min(value, room))
-    return aside
+        room = amount if limit is None else queue.total.get(slot, 0) + limit - queue.used[slot]
+        reserved[slot] = max(0, min(amount, room))
+    return reserved
 
 
 def _fair_order(
@@ -202,26 +265,29 @@ def _fair_order(
     members: Mapping[QuotaNode, Sequence[QuotaNode]],
     heads: Mapping[QuotaNode, QueueHead],
 ) -> Iterator[QueueHead]:
-    """Yield the heads below a node, each time the one whose branch has the lowest share with it.
+    """Yield the heads below a cohort or queue in the order of fair sharing.
 
-    A decision changes the usage of its own branch only, so the other branches keep their rank.
+    `members` has the children of each cohort that lead to a head. Each child offers its next head,
+    and the child wins that would have the lowest share if that head were admitted. A decision
+    changes the usage of the winner's branch only, so the other children keep their rank.
     """
     if node in heads:
         yield heads[node]
     branches = {child: _fair_order(child, members, heads) for child in members.get(node, ())}
-    ranked: list[tuple[tuple[object, ...], QuotaNode, QueueHead]] = []
+    heap: list[tuple[tuple[object, ...], QuotaNode, QueueHead]] = []
 
-    def advance(child: QuotaNode) -> None:
+    def offer_next_head(child: QuotaNode) -> None:
         if head := next(branches[child], None):
             usage = head.choice.usage
             head.queue.add(usage)
             borrows = child.borrows(slot for slot in usage if usage[slot] and slot in child.total)
-            heapq.heappush(ranked, ((borrows, child.share(), head.applicant.order()), child, head))
+            rank = borrows, child.share(), head.applicant.order()
+            heapq.heappush(heap, (rank, child, head))
             head.queue.add(usage, -1)
 
     for child in branches:
-        advance(child)
-    while ranked:
-        _, child, head = heapq.heappop(ranked)
+        offer_next_head(child)
+    while heap:
+        _, child, head = heapq.heappop(heap)
         yield head
-        advance(child)
+        offer_next_head(child)

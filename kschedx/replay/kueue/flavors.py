@@ -1,4 +1,9 @@
-"""The choice of flavors and victims for one Workload, with fewer pods if it allows that.
+"""Choose the ResourceFlavors for one Kueue Workload, and victims if its quota is in use.
+
+For each pod set and each resource group of the ClusterQueue, the flavors are tried in order. A
+flavor gets a "grade": whether the request fits or needs preemption, and how far up the cohort tree
+it has to borrow. A "misfit" records why a flavor does not simply fit, for the explanation to the
+user, and a "slot" is a pair of a flavor and a resource.
 
 Upstream: kueue pkg/scheduler/flavorassigner, getAssignments in pkg/scheduler (v0.19.2).
 """
@@ -24,6 +29,7 @@ from kschedx.replay.kueue.results import (
     AdmissionTry,
     FlavorLabels,
     FlavorTaint,
+    InvalidResources,
     Misfit,
     PodSetQuota,
     QueueObstacle,
@@ -38,57 +44,94 @@ class QuotaFit(IntEnum):
     """How a request can get its quota, from worst to best."""
 
     NO_VICTIMS = 1
+    """The request needs evictions, but no allowed evictions free enough."""
     PREEMPT = 2
-    """By evictions, at least one of them in its own queue."""
+    """The request fits after evictions, at least one of them in the Workload's own queue."""
     RECLAIM = 3
-    """By evictions in other queues of the cohort."""
+    """The request fits after evictions in other queues of the cohort only."""
     FITS = 4
 
 
 _Grade = tuple[QuotaFit, int]
-"""How a request gets its quota, and the level in the cohort tree from which it borrows."""
+"""How a request gets its quota, and its borrowing level.
+
+The level is 0 without borrowing. Otherwise it is the height of the cohort that provides the quota.
+"""
+_Assignment = tuple[str, _Grade, int]
+"""For one resource: the chosen flavor, its grade, and the index of the flavor to try next."""
 
 
 class FlavorChoice(Record):
-    """What a cycle proposes for the head of a queue."""
+    """The flavors and victims that are proposed for a Workload in one scheduling cycle."""
 
     result: AdmissionTry
     usage: Usage = field(default_factory=dict)
+    """The quota that the Workload would take, by flavor and resource."""
     level: int = 0
+    """The highest borrowing level among the Workload's requests; 0 if it does not borrow."""
     starts: Starts = field(default_factory=dict)
-    """Where the next search starts, if this one does not lead to admission or evictions."""
+    """The flavors at which the next search starts, if this one neither admits nor evicts."""
     targets: tuple[PreemptionTarget, ...] = ()
 
 
 def nominate(applicant: Applicant, queue: ClusterQueueState, starts: Starts) -> FlavorChoice:
-    """Find flavors, and victims if quota is short, without changing anything."""
+    """Propose flavors for a Workload, and victims if quota is short, without changing anything.
+
+    `starts` tells at which flavors to start. If not all pods fit and a pod set has a `minCount`,
+    the proposal is for fewer pods (partial admission).
+    """
     if not applicant.namespace_matches:
         return FlavorChoice(AdmissionTry(QueueObstacle.NAMESPACE))
-    if invalid := [
-        replace(i, pod_set=n) for n, d in enumerate(applicant.demands) for i in d.invalid
-    ]:
-        first = [problem for problem in invalid if problem.bound == "limits"] or invalid
-        return FlavorChoice(AdmissionTry(QueueObstacle.INVALID_RESOURCES, invalid=tuple(first)))
+    if invalid := _find_invalid_resources(applicant):
+        return FlavorChoice(AdmissionTry(QueueObstacle.INVALID_RESOURCES, invalid=invalid))
     search = _FlavorSearch(applicant, queue, starts)
-    whole = search.assign([wanted.count for wanted in applicant.wanted])
+    with_all_pods = search.assign([wanted.count for wanted in applicant.wanted])
     pod_sets = applicant.workload.spec.pod_sets
-    spare = [0 if p.min_count is None else max(0, p.count - p.min_count) for p in pod_sets]
-    if _works(whole) or not (steps := sum(spare)):
-        return whole
+    optional_counts = [
+        0 if pod_set.min_count is None else max(0, pod_set.count - pod_set.min_count)
+        for pod_set in pod_sets
+    ]
+    max_dropped = sum(optional_counts)
+    if _fits_or_preempts(with_all_pods) or not max_dropped:
+        return with_all_pods
 
-    def reduced(step: int) -> FlavorChoice:
-        counts = zip(pod_sets, spare, applicant.wanted, strict=True)
-        return search.assign([w.count and p.count - s * step // steps for p, s, w in counts])
+    def assign_fewer_pods(dropped: int) -> FlavorChoice:
+        """Spread the `dropped` pods over the pod sets, in proportion to their optional pods."""
+        counts = []
+        for pod_set, optional, wanted in zip(
+            pod_sets, optional_counts, applicant.wanted, strict=True
+        ):
+            reduced_count = pod_set.count - optional * dropped // max_dropped
+            counts.append(reduced_count if wanted.count else 0)
+        return search.assign(counts)
 
-    step = bisect_left(range(steps + 1), 1, key=lambda step: int(_works(reduced(step))))
-    return reduced(step) if step <= steps else whole
+    def is_enough(dropped: int) -> int:
+        return int(_fits_or_preempts(assign_fewer_pods(dropped)))
+
+    # A binary search for the fewest pods to drop. It gives max_dropped + 1 if no number is enough.
+    dropped = bisect_left(range(max_dropped + 1), 1, key=is_enough)
+    return assign_fewer_pods(dropped) if dropped <= max_dropped else with_all_pods
 
 
-def _works(choice: FlavorChoice) -> bool:
+def _find_invalid_resources(applicant: Applicant) -> tuple[InvalidResources, ...]:
+    """Return the invalid requests that Kueue reports for a Workload; none if all are valid."""
+    problems = [
+        replace(problem, pod_set=index)
+        for index, demand in enumerate(applicant.demands)
+        for problem in demand.invalid
+    ]
+    # Kueue checks LimitRanges only if no request is above its own limit.
+    above_limits = [problem for problem in problems if problem.bound == "limits"]
+    return tuple(above_limits or problems)
+
+
+def _fits_or_preempts(choice: FlavorChoice) -> bool:
     return choice.result.obstacle in (None, QueueObstacle.PREEMPTING)
 
 
 class _FlavorSearch:
+    """The search for the flavors of one Workload in its ClusterQueue."""
+
     def __init__(self, applicant: Applicant, queue: ClusterQueueState, starts: Starts) -> None:
         self.applicant = applicant
         self.queue = queue
@@ -101,7 +144,7 @@ class _FlavorSearch:
         )
 
     def assign(self, counts: Sequence[int]) -> FlavorChoice:
-        """Choose flavors pod set by pod set, without going back."""
+        """Choose flavors for pod sets of the sizes `counts`, one by one and without going back."""
         pod_sets: list[PodSetQuota] = []
         grades: list[tuple[Slot, _Grade]] = []
         starts: dict[tuple[int, str], int] = {}
@@ -113,161 +156,208 @@ class _FlavorSearch:
         usage = usage_of(pod_sets)
         level = max((level for _, (_, level) in grades), default=0)
         obstacle = None
-        targets = tuple[PreemptionTarget, ...]()
+        targets: tuple[PreemptionTarget, ...] = ()
         if not pod_sets or (pod_sets[-1].misfits and not pod_sets[-1].flavors):
             obstacle = QueueObstacle.NO_FLAVOR
         elif any(pod_set.misfits for pod_set in pod_sets):
-            short = frozenset(slot for slot, (fit, _) in grades if fit < QuotaFit.FITS)
+            # A pod set that has both flavors and misfits needs preemption.
+            short_slots = frozenset(slot for slot, (fit, _) in grades if fit < QuotaFit.FITS)
             # Kueue leaves the number of pods out of what the victims must make room for.
-            needed = {slot: value for slot, value in usage.items() if value and slot[1] != PODS}
-            targets = find_targets(self.applicant, self.queue, needed, short)
+            needed = {slot: amount for slot, amount in usage.items() if amount and slot[1] != PODS}
+            targets = find_targets(self.applicant, self.queue, needed, short_slots)
             obstacle = QueueObstacle.PREEMPTING if targets else QueueObstacle.NO_VICTIMS
-        result = AdmissionTry(obstacle, tuple(pod_sets), tuple(t.victim.workload for t in targets))
+        victims = tuple(target.victim.workload for target in targets)
+        result = AdmissionTry(obstacle, tuple(pod_sets), victims)
         return FlavorChoice(result, usage, level, starts, targets)
 
     def _assign_pod_set(
         self,
         index: int,
         count: int,
-        earlier: Usage,
+        earlier_usage: Usage,
         grades: list[tuple[Slot, _Grade]],
         starts: dict[tuple[int, str], int],
     ) -> PodSetQuota:
-        """Choose a flavor in each resource group. On success, extend `grades` and `starts`."""
+        """Choose a flavor in each resource group for `count` pods of the pod set at `index`.
+
+        `earlier_usage` is what the Workload's earlier pod sets take. On success, this extends
+        `grades` and `starts`. On failure, the result has no flavors.
+        """
         name = self.applicant.wanted[index].name
         groups = self.queue.groups
         requests = self.applicant.demands[index].times(count)
-        if PODS in groups:
+        if PODS in groups:  # the queue also limits the number of pods
             requests[PODS] = count
-        ignores = self.settings.resources.quota_check_strategy == "IgnoreUndeclared"
-        chosen: dict[str, tuple[str, _Grade, int]] = {}
+        ignores_undeclared = self.settings.resources.quota_check_strategy == "IgnoreUndeclared"
+        chosen: dict[str, _Assignment] = {}
         misfits: list[Misfit] = []
         for resource in sorted(requests, key=resource_order):
-            if resource in chosen or (
-                resource not in groups and (ignores or not requests[resource])
-            ):
+            if resource in chosen:  # together with another resource of its group
                 continue
-            found, reasons = self._choose_flavor(index, resource, requests, earlier)
-            if not found:
-                return PodSetQuota(name, count, requests, {}, tuple(reasons))
-            chosen |= found
-            misfits += reasons
-        for resource, (flavor, grade, start) in chosen.items():
+            if resource not in groups and (ignores_undeclared or not requests[resource]):
+                continue
+            assignments, group_misfits = self._choose_flavor(
+                index, resource, requests, earlier_usage
+            )
+            if not assignments:
+                return PodSetQuota(name, count, requests, {}, tuple(group_misfits))
+            chosen |= assignments
+            misfits += group_misfits
+        for resource, (flavor, grade, next_start) in chosen.items():
             grades.append((slot_of(flavor, resource), grade))
-            if start:
-                starts[index, resource] = start
+            if next_start:
+                starts[index, resource] = next_start
         flavors = {resource: flavor for resource, (flavor, _, _) in chosen.items()}
         return PodSetQuota(name, count, requests, flavors, tuple(misfits))
 
     def _choose_flavor(
-        self, index: int, resource: str, requests: Mapping[str, int], earlier: Usage
-    ) -> tuple[dict[str, tuple[str, _Grade, int]], list[Misfit]]:
-        """Return the flavor, grade and next start for each resource of a group, and the misfits."""
+        self, index: int, resource: str, requests: Mapping[str, int], earlier_usage: Usage
+    ) -> tuple[dict[str, _Assignment], list[Misfit]]:
+        """Choose one flavor for all requested resources in the resource group of `resource`.
+
+        Return the assignment of each of these resources, and the misfits. There are no assignments
+        if no flavor is possible, and no misfits if the chosen flavor fits without preemption.
+        """
         group = self.queue.groups.get(resource)
         if group is None or not group.flavors:
             return {}, [UncoveredResource(resource)]
-        asked = {name: requests[name] for name in group.covered_resources if name in requests}
+        group_requests = {
+            name: requests[name] for name in group.covered_resources if name in requests
+        }
+        pod_spec = self.applicant.demands[index].spec
         misfits: list[Misfit] = []
-        best: tuple[str, dict[str, _Grade], _Grade] | None = None
-        start = 0
-        for place in range(self.starts.get((index, resource), 0), len(group.flavors)):
-            flavor = group.flavors[place].name
-            spec = self.queue.tree.flavors.get(flavor)
-            if spec and (mismatch := _mismatch(flavor, spec, self.applicant.demands[index].spec)):
+        best_flavor = ""
+        best_grade: _Grade | None = None
+        best_by_resource: dict[str, _Grade] = {}
+        next_start = 0
+        for position in range(self.starts.get((index, resource), 0), len(group.flavors)):
+            flavor = group.flavors[position].name
+            flavor_spec = self.queue.tree.flavors.get(flavor)
+            if flavor_spec and (mismatch := _find_node_mismatch(flavor, flavor_spec, pod_spec)):
                 misfits.append(mismatch)
                 continue
-            grades = self._grade(flavor, asked, earlier, misfits)
-            if not grades:
+            by_resource = self._grade_flavor(flavor, group_requests, earlier_usage, misfits)
+            if not by_resource:
                 continue
-            worst = min(grades.values(), key=self._rank)
-            stops = self._stops_at(*worst)
-            if stops or best is None or self._rank(worst) > self._rank(best[2]):
-                best = flavor, grades, worst
-            if stops:
-                start = (place + 1) % len(group.flavors)
+            grade = min(by_resource.values(), key=self._rank)  # that of the worst resource
+            is_good_enough = self._is_good_enough(*grade)
+            if is_good_enough or best_grade is None or self._rank(grade) > self._rank(best_grade):
+                best_flavor = flavor
+                best_grade = grade
+                best_by_resource = by_resource
+            if is_good_enough:
+                next_start = (position + 1) % len(group.flavors)
                 break
-        if best is None:
+        if best_grade is None:
             return {}, misfits
-        found = {name: (best[0], grade, start) for name, grade in best[1].items()}
-        return found, [] if best[2][0] is QuotaFit.FITS else misfits
+        assignments = {
+            name: (best_flavor, grade, next_start) for name, grade in best_by_resource.items()
+        }
+        best_fit, _ = best_grade
+        return assignments, [] if best_fit is QuotaFit.FITS else misfits
 
-    def _grade(
-        self, flavor: str, asked: Mapping[str, int], earlier: Usage, misfits: list[Misfit]
+    def _grade_flavor(
+        self, flavor: str, requests: Mapping[str, int], earlier_usage: Usage, misfits: list[Misfit]
     ) -> dict[str, _Grade]:
-        """Grade each resource in a flavor, and extend `misfits`. Return {} if it is ruled out."""
+        """Return the grade of each requested resource in a flavor, and extend `misfits`.
+
+        Return {} if the flavor is ruled out, so that not even preemption is considered.
+        """
         queue = self.queue
-        possible = True
+        is_possible = True
         grades: dict[str, _Grade] = {}
-        short: dict[Slot, tuple[int, int]] = {}
-        for resource, request in asked.items():
+        shortages: dict[Slot, tuple[int, int]] = {}
+        for resource, request in requests.items():
             slot = slot_of(flavor, resource)
-            before = earlier.get(slot, 0)
-            value = before + request
+            earlier = earlier_usage.get(slot, 0)
+            needed = earlier + request
             maximum = queue.maxima.get(slot, 0)
-            if value > maximum:
-                misfits.append(AboveMaximum(flavor, resource, request, before, maximum))
-                possible = False
+            if needed > maximum:
+                misfits.append(AboveMaximum(flavor, resource, request, earlier, maximum))
+                is_possible = False
                 continue
-            level, below_root = queue.level(slot, value)
-            if value <= (free := max(0, queue.free(slot))):
+            level, fits_below_root = queue.level(slot, needed)
+            free = max(0, queue.free(slot))
+            if needed <= free:
                 grades[resource] = QuotaFit.FITS, level
                 continue
-            may = value <= queue.total.get(slot, 0) or below_root or self.preempts_while_borrowing
-            misfits.append(QuotaInUse(flavor, resource, request, before, free))
-            possible = possible and may
-            short[slot] = (value, level)
-        if not possible:
+            misfits.append(QuotaInUse(flavor, resource, request, earlier, free))
+            # A Workload may preempt for quota that its queue or its part of the tree owns. For any
+            # other quota, the queue's policy must allow preemption while borrowing.
+            is_within_nominal = needed <= queue.total.get(slot, 0)
+            if not (is_within_nominal or fits_below_root or self.preempts_while_borrowing):
+                is_possible = False
+            shortages[slot] = (needed, level)
+        if not is_possible:
             return {}
+        grades.update(self._grade_shortages(shortages))
+        return grades
+
+    def _grade_shortages(self, shortages: Mapping[Slot, tuple[int, int]]) -> dict[str, _Grade]:
+        """Grade the resources that need preemption, by looking for victims for each on its own.
+
+        `shortages` has the needed amount and the borrowing level of each such slot.
+        """
+        queue = self.queue
+        grades: dict[str, _Grade] = {}
         failed_level = -1  # the highest level at which a resource has no victims
-        for slot, (value, level) in short.items():
-            # Beside such a resource, victims for one of no higher level would change nothing.
-            only = frozenset((slot,))
-            targets = (
-                find_targets(self.applicant, queue, {slot: value}, only)
-                if level > failed_level
-                else ()
-            )
+        for slot, (needed, level) in shortages.items():
+            _, resource = slot
+            targets: tuple[PreemptionTarget, ...] = ()
+            # Only the flavor's worst grade counts. Once a resource has no victims, only a resource
+            # with a higher level can be worse, so the costly search is skipped for the others.
+            if level > failed_level:
+                targets = find_targets(self.applicant, queue, {slot: needed}, frozenset((slot,)))
             if not targets:
-                grades[slot[1]], failed_level = (
-                    (QuotaFit.NO_VICTIMS, level),
-                    max(level, failed_level),
-                )
+                grades[resource] = QuotaFit.NO_VICTIMS, level
+                failed_level = max(level, failed_level)
                 continue
-            fit = QuotaFit.PREEMPT if any(t.queue is queue for t in targets) else QuotaFit.RECLAIM
+            evicts_in_own_queue = any(target.queue is queue for target in targets)
+            fit = QuotaFit.PREEMPT if evicts_in_own_queue else QuotaFit.RECLAIM
             with without(targets):
-                grades[slot[1]] = fit, queue.level(slot, value)[0]
+                level_after_evictions, _ = queue.level(slot, needed)
+            grades[resource] = fit, level_after_evictions
         return grades
 
     def _rank(self, grade: _Grade) -> tuple[bool, int, int]:
+        """Return a key that is higher for a better grade, under the queue's flavorFungibility."""
         fit, level = grade
         if self.fungibility.preference == "PreemptionOverBorrowing":
             return fit > QuotaFit.NO_VICTIMS, -level, fit
         return fit > QuotaFit.NO_VICTIMS, fit, -level
 
-    def _stops_at(self, fit: QuotaFit, level: int) -> bool:
-        return not (
-            fit is QuotaFit.NO_VICTIMS
-            or (fit < QuotaFit.FITS and self.fungibility.when_can_preempt == TRY_NEXT_FLAVOR)
-            or (level > 0 and self.fungibility.when_can_borrow == TRY_NEXT_FLAVOR)
-        )
+    def _is_good_enough(self, fit: QuotaFit, level: int) -> bool:
+        """Return whether the search takes a flavor with this grade, without trying the next one."""
+        if fit is QuotaFit.NO_VICTIMS:
+            return False
+        if fit < QuotaFit.FITS and self.fungibility.when_can_preempt == TRY_NEXT_FLAVOR:
+            return False
+        return not (level > 0 and self.fungibility.when_can_borrow == TRY_NEXT_FLAVOR)
 
 
-def _mismatch(name: str, flavor: ResourceFlavorSpec, pod: PodSpec) -> Misfit | None:
-    """Return why a pod cannot use a flavor, whatever its quota. Only the flavor's keys count."""
+def _find_node_mismatch(name: str, flavor: ResourceFlavorSpec, pod: PodSpec) -> Misfit | None:
+    """Return why a pod cannot run on the nodes of the flavor `name`, or None if it can.
+
+    Kueue ignores the pod's rules about labels that the flavor's nodeLabels do not have.
+    """
     if flavor.node_taints:
         tolerations = (*pod.tolerations, *flavor.tolerations)
-        for taint in untolerated_taints(flavor.node_taints, tolerations, comparing=True):
-            return FlavorTaint(name, taint)
+        taints = untolerated_taints(flavor.node_taints, tolerations, comparing=True)
+        if taints:
+            return FlavorTaint(name, taints[0])
     labels = flavor.node_labels
-    if any(labels.get(key, value) != value for key, value in pod.node_selector.items()):
+    if any(key in labels and labels[key] != value for key, value in pod.node_selector.items()):
         return FlavorLabels(name)
     required = pod.required_nodes
     if not required or not required.node_selector_terms:
         return None
     for term in required.node_selector_terms:
-        known = tuple(
+        relevant = tuple(
             requirement for requirement in term.match_expressions if requirement.key in labels
         )
-        if not known or NodeTerm(NodeSelectorTerm(match_expressions=known)).matches("", labels):
+        # The terms are alternatives, and a term with nothing left to check matches any flavor.
+        if not relevant or NodeTerm(NodeSelectorTerm(match_expressions=relevant)).matches(
+            "", labels
+        ):
             return None
     return FlavorLabels(name)

@@ -1,4 +1,9 @@
-"""The state of Workloads and ClusterQueues, which changes during a replay.
+"""The state of Kueue's Workloads and ClusterQueues, which changes while its scheduler is replayed.
+
+Each ClusterQueue has a line of waiting Workloads, and the scheduler tries the first one, the
+"head". A Workload that does not fit may be "parked", which Kueue calls inadmissible: it is skipped
+until quota is given back. "Twins" are Workloads with the same priority and the same pods. If one of
+them does not fit, Kueue parks the others without trying them.
 
 Upstream: kueue pkg/cache/queue/cluster_queue.go (v0.19.2).
 """
@@ -23,7 +28,10 @@ from kschedx.replay.kueue.results import (
 
 T = TypeVar("T")
 Starts = Mapping[tuple[int, str], int]
-"""The index of the flavor at which a search starts, by pod set and resource, if it is not 0."""
+"""The index of the flavor at which to continue a search, by pod set index and resource.
+
+A search without an entry starts at the first flavor.
+"""
 
 
 class Applicant:
@@ -33,32 +41,57 @@ class Applicant:
         self.workload = workload
         self.key = workload.key
         self.priority = workload.spec.priority
-        self.created = self.queued = created
+        self.created = created
+        self.queued = created
+        """The time by which the queue orders it: that of its creation, or of some evictions."""
         self.queue: ClusterQueueState | None = None
-        self.barred: QueueObstacle | None = None
-        """What keeps it from being tried at all, once it has no quota."""
-        self.namespace_matches = True
+
+        # What the Workload asks for.
         self.demands: tuple[PodDemand, ...] = ()
+        """For each pod set, what one of its pods requests."""
         self.wanted: tuple[PodSetQuota, ...] = ()
+        """For each pod set, what all of its pods request together."""
         self.shape: Hashable = None
+        """A key that is equal for twins."""
+
+        # The Workload's state while it waits.
+        self.barred: QueueObstacle | None = None
+        """What keeps the Workload from being tried at all, such as a stopped queue."""
+        self.namespace_matches = True
+        """Whether the namespaceSelector of its ClusterQueue matches the Workload's namespace."""
         self.parked = False
         self.twin = ""
+        """The key of the twin that did not fit, if the Workload is parked for that reason."""
         self.behind = ""
+        """The key of the head of another queue that has taken the quota or the victims first."""
         self.starts: Starts = {}
         self.tried_at = 0, 0
-        """The cycle of its last try, and the generation that its queue had then."""
+        """The cycle of the last try, and the generation that the queue had then."""
         self.last_try: AdmissionTry | None = None
         self.victims: dict[str, KueueWorkload] = {}
+        """The Workloads that it has evicted and that still hold their quota, by key."""
+
+        # The Workload's state while it holds quota.
         self.held: tuple[PodSetQuota, ...] | None = None
+        """The quota and the flavors of each pod set; None while the Workload waits."""
         self.usage: dict[Slot, int] = {}
+        """The sum of `held`, by flavor and resource."""
         self.reserved_at = 0.0
         self.checks: tuple[str, ...] = ()
+        """The admission checks that apply to the Workload; empty if it waits for none."""
         self.eviction: WorkloadEviction | None = None
+        """Why the Workload is evicted. This stays set until it gets quota again."""
 
     def order(self) -> tuple[int, float, str, str]:
+        """Return the sort key within a queue: the highest priority first, then the oldest."""
         return -self.priority, self.queued, self.workload.metadata.uid, self.key
 
     def victim_order(self) -> tuple[bool, int, float, str, str]:
+        """Return the sort key among the candidates for preemption.
+
+        Workloads that are already evicted come first, then those with the lowest priority, then
+        those that got their quota last.
+        """
         uid = self.workload.metadata.uid
         return self.eviction is None, self.priority, -self.reserved_at, uid, self.key
 
@@ -73,86 +106,110 @@ class ClusterQueueState(QuotaNode):
         self.item = item
         self.spec = item.spec
         self.inactive = inactive
+        """The reasons why the queue admits nothing; empty if it is active."""
         self.strict = item.spec.queueing_strategy == "StrictFIFO"
+        # Reversed, so that the first group wins if several groups cover a resource.
         groups = reversed(item.spec.resource_groups)
         self.groups = {name: group for group in groups for name in group.covered_resources}
+        """The resource group that covers each resource."""
         self.holders: list[Applicant] = []
+        """The Workloads that hold quota of this queue."""
         self.line: list[Applicant] = []
+        """The waiting Workloads in Kueue's order, including the parked ones."""
         self.preemptor: Applicant | None = None
         """The Workload that has evicted others, and goes first until it is admitted."""
         self.generation = 0
-        """Rises when one of its Workloads is admitted, is evicted or gives its quota back."""
-        self._first = 0
-        self._unfit: dict[Hashable, str] = {}
-        self._twins: dict[Hashable, list[Applicant]] = {}
+        """A counter that rises when a Workload here is admitted, is evicted or gives quota back."""
+        self._head_index = 0
+        """Where in `line` to look for the head. All Workloads before this index are parked."""
+        self._unfit_by_shape: dict[Hashable, str] = {}
+        """For each shape that did not fit, the key of the Workload that was tried."""
+        self._waiting_by_shape: dict[Hashable, list[Applicant]] = {}
 
     @property
     def nested(self) -> bool:
-        """Whether its cohort has a parent. Any change of its usage then wakes the whole tree."""
+        """Whether the queue's cohort has a parent cohort.
+
+        If so, any change of the queue's usage makes Kueue retry the parked Workloads of the whole
+        tree.
+        """
         return self.parent is not None and self.parent.parent is not None
 
     def enqueue(self, applicant: Applicant) -> None:
+        """Put a Workload in the line. It is parked if it is barred or if a twin did not fit."""
         insort(self.line, applicant, key=Applicant.order)
-        self._twins.setdefault(applicant.shape, []).append(applicant)
-        applicant.twin = self._unfit.get(applicant.shape, "")
-        self._first = 0
+        self._waiting_by_shape.setdefault(applicant.shape, []).append(applicant)
+        applicant.twin = self._unfit_by_shape.get(applicant.shape, "")
+        self._head_index = 0
         applicant.parked = bool(applicant.barred or applicant.twin)
 
     def dequeue(self, applicant: Applicant) -> None:
         self.line.remove(applicant)
-        self._twins[applicant.shape].remove(applicant)
+        self._waiting_by_shape[applicant.shape].remove(applicant)
         if self.preemptor is applicant:
             self.preemptor = None
 
     def head(self) -> Applicant | None:
+        """Return the Workload to try next; None if all are parked or the queue is empty."""
         if self.preemptor and not self.preemptor.parked:
             return self.preemptor
-        while self._first < len(self.line) and self.line[self._first].parked:
-            self._first += 1
-        return self.line[self._first] if self._first < len(self.line) else None
+        while self._head_index < len(self.line) and self.line[self._head_index].parked:
+            self._head_index += 1
+        return self.line[self._head_index] if self._head_index < len(self.line) else None
 
     def park(self, applicant: Applicant, *, with_twins: bool) -> None:
-        """Set a Workload aside until quota is given back."""
+        """Skip a Workload until quota is given back, and also its twins if `with_twins`."""
         applicant.parked = True
         if with_twins:
-            self._unfit[applicant.shape] = applicant.key
-            for twin in self._twins[applicant.shape]:
+            self._unfit_by_shape[applicant.shape] = applicant.key
+            for twin in self._waiting_by_shape[applicant.shape]:
                 if not twin.parked:
-                    twin.parked, twin.twin = True, applicant.key
+                    twin.parked = True
+                    twin.twin = applicant.key
 
     def wake(self) -> bool:
-        """Bring parked Workloads back, and return whether there were any."""
+        """Unpark the Workloads that more quota could help, and return whether there were any."""
         woken = [
             applicant
             for applicant in self.line
             if applicant.parked and applicant.namespace_matches and not applicant.barred
         ]
-        for entry in woken:
-            entry.parked = False
-            entry.twin = ""
-        self._unfit = {}
-        self._first = 0
+        for applicant in woken:
+            applicant.parked = False
+            applicant.twin = ""
+        self._unfit_by_shape = {}
+        self._head_index = 0
         return bool(woken)
 
     def hold(self, applicant: Applicant, pod_sets: tuple[PodSetQuota, ...], since: float) -> None:
-        applicant.held, applicant.usage, applicant.reserved_at = pod_sets, usage_of(pod_sets), since
+        """Give a Workload the quota of `pod_sets`, as reserved at the time `since`."""
+        applicant.held = pod_sets
+        applicant.usage = usage_of(pod_sets)
+        applicant.reserved_at = since
         self.holders.append(applicant)
         self.add(applicant.usage)
         self.changed()
 
     def release(self, applicant: Applicant) -> None:
+        """Take back the quota that a Workload holds."""
         self.holders.remove(applicant)
         self.add(applicant.usage, -1)
         self.changed()
 
     def changed(self) -> None:
+        """Record that the queue's holders have changed, which outdates earlier searches."""
         self.generation += 1
         self.tree.changed()
 
     def checks_for(self, pod_sets: Iterable[PodSetQuota]) -> tuple[str, ...]:
+        """Return the sorted names of the admission checks that apply to the pod sets' flavors."""
         flavors = {flavor for quota in pod_sets for flavor in quota.flavors.values()}
-        rules = self.spec.admission_checks_strategy.admission_checks
-        return tuple(sorted({r.name for r in rules if flavors & set(r.on_flavors or flavors)}))
+        names = set()
+        for rule in self.spec.admission_checks_strategy.admission_checks:
+            # A rule without `onFlavors` applies to every flavor.
+            if flavors.intersection(rule.on_flavors or flavors):
+                names.add(rule.name)
+        return tuple(sorted(names))
 
 
 class CohortTree:
@@ -170,20 +227,22 @@ class CohortTree:
         self.queues: list[ClusterQueueState] = []
         """The active queues."""
         self.wakes = False
-        """Whether Kueue brings the parked Workloads back once its cycles have come to rest."""
+        """Whether to unpark the tree's Workloads once the current cycles have come to rest."""
         self.reconciles = False
-        """Whether Kueue then also reconciles a cohort, which raises every queue's generation."""
+        """Whether Kueue will reconcile a cohort, which unparks and raises every generation."""
         self.cycles = 0
-        self._known: dict[Hashable, Any] = {}
+        """The number of scheduling cycles that have run."""
+        self._cache: dict[Hashable, Any] = {}
 
     def remember(self, key: Hashable, compute: Callable[[], T]) -> T:
-        """Return the result of `compute`, cached until a Workload gets or loses quota."""
-        if key not in self._known:
-            self._known[key] = compute()
-        return self._known[key]  # type: ignore[no-any-return]
+        """Return the result of `compute`, cached under `key` until `changed` is called."""
+        if key not in self._cache:
+            self._cache[key] = compute()
+        return self._cache[key]  # type: ignore[no-any-return]
 
     def changed(self) -> None:
-        self._known.clear()
+        """Clear the cache, because a Workload was admitted, was evicted or gave quota back."""
+        self._cache.clear()
 
 
 def usage_of(pod_sets: Iterable[PodSetQuota]) -> dict[Slot, int]:

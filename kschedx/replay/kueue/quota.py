@@ -1,4 +1,9 @@
-"""Quota in a tree of cohorts and ClusterQueues: what is free, what is borrowed, and fair shares.
+"""Count Kueue's quota in a tree of cohorts and ClusterQueues: free, borrowed, and fair shares.
+
+This answers questions such as "how many GPUs can this queue still get if it borrows?". A "node"
+here is a cohort or a ClusterQueue, not a machine. Each node lends its quota to its parent cohort,
+except for what a lendingLimit keeps back. All amounts are counted by "slot", which is a pair of a
+flavor and a resource.
 
 Upstream: kueue pkg/cache/scheduler/{resource_node,fair_sharing}.go (v0.19.2).
 """
@@ -15,12 +20,15 @@ from kschedx.model.api.quantity import CPU, to_milli, to_nano, to_whole_units
 from kschedx.replay.kueue.results import Slot, Usage
 
 Share = tuple[bool, float]
-"""A fair share, for comparing: whether a node of weight 0 borrows, and the weighted ratio."""
+"""A node's fair share as a sort key: whether it borrows at weight 0, and its weighted ratio.
+
+A node that borrows at weight 0 has an infinite share, and so sorts above all others.
+"""
 
 
 @cache
 def slot_of(flavor: str, resource: str) -> Slot:
-    """Return one shared tuple for each pair, which dicts find faster than an equal one."""
+    """Return the slot (flavor, resource), always as the same object, which dicts find faster."""
     return flavor, resource
 
 
@@ -33,14 +41,28 @@ class QuotaNode:
         self.parent: QuotaNode | None = None
         self.children: list[QuotaNode] = []
         self.height = 0
+        """The number of levels below this node, not counting inactive queues; 0 for a queue."""
         self.nominal: dict[Slot, int] = {}
         self.borrowing_limit: dict[Slot, int] = {}
         self.lending_limit: dict[Slot, int] = {}
-        for flavor in (flavor for group in spec.resource_groups for flavor in group.flavors):
+        self._read_quotas(spec)
+        self.total: dict[Slot, int] = dict(self.nominal)
+        """The node's own nominal quota, plus what its children lend to it."""
+        self.kept: dict[Slot, int] = {}
+        """The part of `total` that a lendingLimit keeps from the parent."""
+        self.used: defaultdict[Slot, int] = defaultdict(int)
+        """The usage. For a cohort, that is what its children use beyond what they have kept."""
+        self._share: Share | None = None
+        self.branches: dict[QuotaNode, tuple[int, tuple[QuotaNode, ...]]] = {}
+        """A cache for preemption.py of where the `path` of another node joins this node's."""
+
+    def _read_quotas(self, spec: CohortSpec | ClusterQueueSpec) -> None:
+        """Fill `nominal`, `borrowing_limit` and `lending_limit`."""
+        flavors = (flavor for group in spec.resource_groups for flavor in group.flavors)
+        for flavor in flavors:
             for resource in flavor.resources:
-                to_units = (
-                    to_milli if resource.name == CPU else to_whole_units
-                )  # no overflow: 1E means unlimited
+                # These conversions do not overflow, since a quota such as 1E means "unlimited".
+                to_units = to_milli if resource.name == CPU else to_whole_units
                 for amounts, quantity in (
                     (self.nominal, resource.nominal_quota),
                     (self.borrowing_limit, resource.borrowing_limit),
@@ -48,16 +70,13 @@ class QuotaNode:
                 ):
                     if quantity is not None:
                         amounts[slot_of(flavor.name, resource.name)] = to_units(quantity)
-        self.total: dict[Slot, int] = dict(self.nominal)
-        self.kept: dict[Slot, int] = {}
-        """The part of `total` that a lendingLimit keeps from the parent."""
-        self.used: defaultdict[Slot, int] = defaultdict(int)
-        self._share: Share | None = None
-        self.branches: dict[QuotaNode, tuple[int, tuple[QuotaNode, ...]]] = {}
-        """A cache of where the path of each other node joins this one's."""
 
     def join(self, parent: QuotaNode, *, active: bool = True) -> None:
-        """Add this node's quota to its parent. Its own children must have joined before."""
+        """Become a child of `parent`, and lend it this node's quota.
+
+        The node's own children must have joined before. An inactive queue lends its quota too, but
+        does not add to the parent's height.
+        """
         self.parent = parent
         parent.children.append(self)
         if active:
@@ -70,54 +89,65 @@ class QuotaNode:
 
     @cached_property
     def path(self) -> tuple[QuotaNode, ...]:
+        """This node and the cohorts above it, with the root last."""
         return (self, *self.parent.path) if self.parent else (self,)
 
     def add(self, usage: Usage, sign: int = 1) -> None:
         """Add usage to this node and the cohorts above it, or remove it if `sign` is -1."""
         for node in self.path:
-            node._share, used = None, node.used
-            for slot, value in usage.items():
-                used[slot] += sign * value
-            # The parent counts only the use beyond what is kept.
+            node._share = None
+            used = node.used
+            for slot, amount in usage.items():
+                used[slot] += sign * amount
             if node.kept and not node.kept.keys().isdisjoint(usage):
-                kept = node.kept
-                changes = usage.items()
-                usage = {
-                    slot: sign * (max(used[slot], amount) - max(used[slot] - sign * value, amount))
-                    if (amount := kept.get(slot))
-                    else value
-                    for slot, value in changes
-                }
+                # The parent counts only the usage beyond what this node has kept for itself.
+                parent_usage: dict[Slot, int] = {}
+                for slot, amount in usage.items():
+                    if kept := node.kept.get(slot):
+                        used_before = used[slot] - sign * amount
+                        parent_usage[slot] = sign * (max(used[slot], kept) - max(used_before, kept))
+                    else:
+                        parent_usage[slot] = amount
+                usage = parent_usage
 
     def unused_kept(self, slot: Slot) -> int:
+        """Return how much is unused of the quota that the node does not lend."""
         return max(0, self.kept.get(slot, 0) - self.used[slot])
 
     def free(self, slot: Slot) -> int:
-        """Return what the node can take now, with borrowing. It is negative after a quota cut."""
+        """Return how much more the node can use now, including what it can borrow.
+
+        The result is negative if more is in use than allowed, as after a quota was lowered.
+        """
         total = self.total.get(slot, 0)
         used = self.used[slot]
         if self.parent is None:
             return total - used
-        above = self.parent.free(slot)
+        from_parent = self.parent.free(slot)
         kept = self.kept.get(slot, 0)
         if slot in self.borrowing_limit:
-            above = min(above, total + self.borrowing_limit[slot] - max(used, kept))
-        return above + kept - used if kept > used else above
+            from_parent = min(from_parent, total + self.borrowing_limit[slot] - max(used, kept))
+        unused_kept = kept - used if kept > used else 0
+        return from_parent + unused_kept
 
     def fits(self, usage: Usage) -> bool:
-        return all(not value or value <= self.free(slot) for slot, value in usage.items())
+        """Return whether the node can take this usage now, borrowing if necessary."""
+        return all(not amount or amount <= self.free(slot) for slot, amount in usage.items())
 
     @cached_property
     def maxima(self) -> dict[Slot, int]:
         """What the node can take of each flavor and resource if the whole tree is idle."""
         if self.parent is None:
             return self.total
-        maxima = {slot: most + self.kept.get(slot, 0) for slot, most in self.parent.maxima.items()}
+        maxima = {
+            slot: maximum + self.kept.get(slot, 0) for slot, maximum in self.parent.maxima.items()
+        }
         for slot, limit in self.borrowing_limit.items():
             maxima[slot] = min(maxima[slot], self.total[slot] + limit)
         return maxima
 
     def borrows(self, slots: Iterable[Slot]) -> bool:
+        """Return whether the node uses more than its `total` in any of these slots."""
         for slot in slots:  # noqa: SIM110 (any() is slower, and fair sharing calls this most)
             if self.used[slot] > self.total.get(slot, 0):
                 return True
@@ -125,44 +155,56 @@ class QuotaNode:
 
     def holds(self, usage: Usage) -> bool:
         """Return whether the node can take this usage without borrowing."""
-        return all(self.used[s] + value <= self.total.get(s, 0) for s, value in usage.items())
+        return all(
+            self.used[slot] + amount <= self.total.get(slot, 0) for slot, amount in usage.items()
+        )
 
-    def level(self, slot: Slot, value: int) -> tuple[int, bool]:
-        """Return the height of the lowest node that holds a request, and whether it has a parent.
+    def level(self, slot: Slot, amount: int) -> tuple[int, bool]:
+        """Find the lowest node on the `path` that can take `amount` more without borrowing.
 
-        The root counts if no node holds the request without borrowing.
+        Return that node's height, which is 0 if a queue need not borrow, and whether the node is
+        below the root. If there is no such node, the result is that for the root.
+        Upstream: FindHeightOfLowestSubtreeThatFits.
         """
         for node in self.path:
-            if node.used[slot] + value <= node.total.get(slot, 0):
+            if node.used[slot] + amount <= node.total.get(slot, 0):
                 return node.height, node.parent is not None
-            value -= node.unused_kept(slot)
+            amount -= node.unused_kept(slot)
         return self.path[-1].height, False
 
     @cached_property
     def _lendable(self) -> dict[str, int]:
+        """The most that this cohort can give its children of each resource, over all flavors."""
         lendable: dict[str, int] = defaultdict(int)
-        for (_, resource), most in self.maxima.items():
-            lendable[resource] += most
+        for (_, resource), maximum in self.maxima.items():
+            lendable[resource] += maximum
         return lendable
 
     def share(self) -> Share:
-        """Return the largest part of a resource that the node borrows, in thousandths by weight."""
+        """Return the node's dominant resource share, by which fair sharing compares nodes.
+
+        For each resource, take what the node borrows in thousandths of what its parent can lend.
+        The share is the largest of these ratios, divided by the node's weight.
+        """
         if self._share is None:
             borrowed: dict[str, int] = {}
             for slot, total in self.total.items():
-                if (over := self.used[slot] - total) > 0:
-                    borrowed[slot[1]] = borrowed.get(slot[1], 0) + over
+                if (excess := self.used[slot] - total) > 0:
+                    _, resource = slot
+                    borrowed[resource] = borrowed.get(resource, 0) + excess
             ratio = 0.0
-            for resource, over in borrowed.items():
+            for resource, amount in borrowed.items():
                 if self.parent and (lendable := self.parent._lendable[resource]) > 0:
-                    ratio = max(ratio, over * 1000.0 / lendable)
+                    ratio = max(ratio, amount * 1000.0 / lendable)
             self._share = (False, ratio / self.weight) if self.weight else (ratio > 0, ratio)
         return self._share
 
 
 def members_above(queues: Iterable[QuotaNode]) -> dict[QuotaNode, list[QuotaNode]]:
-    """Return for each cohort above these queues the members that lead to one of them."""
+    """Return the part of the tree that leads to these queues, as the children of each cohort."""
     members: dict[QuotaNode, list[QuotaNode]] = {}
-    for node in dict.fromkeys(node for queue in queues for node in queue.path[:-1]):
-        members.setdefault(node.path[1], []).append(node)
+    nodes_below_root = dict.fromkeys(node for queue in queues for node in queue.path[:-1])
+    for node in nodes_below_root:
+        parent = node.path[1]
+        members.setdefault(parent, []).append(node)
     return members

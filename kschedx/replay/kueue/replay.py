@@ -1,4 +1,10 @@
-"""The entry to the replay of Kueue's admission, its results, and what it did not check."""
+"""Compute which Workloads Kueue would admit, and why the others wait.
+
+`replay_admission` builds Kueue's state from a snapshot of the cluster, runs its scheduler until
+nothing changes, and converts the final state into the types of results.py. That is one "round".
+Further rounds follow if evicted Workloads give their quota back. `GapFinder` lists what could
+change the result but was not read or is not modelled.
+"""
 
 from __future__ import annotations
 
@@ -45,19 +51,22 @@ from kschedx.replay.kueue.results import (
 )
 
 _MAX_SHARE: Final = 2**63 - 1
+"""The weightedShare that Kueue reports for a queue that borrows at weight 0: the largest int64."""
 
 
 def replay_admission(snapshot: Snapshot) -> AdmissionReplay:
-    """Replay Kueue on all Workloads of a snapshot. A what-if is a replay of a changed snapshot."""
-    stated = kueue_settings(snapshot)
-    fair = any(
+    """Replay Kueue on all Workloads of a snapshot. To test a change, pass a changed snapshot."""
+    stated_settings = kueue_settings(snapshot)
+    # Without Kueue's ConfigMap, the status of the queues tells whether fair sharing is on.
+    reports_shares = any(
         queue.status.fair_sharing is not None for queue in snapshot.all(ClusterQueue).values()
     )
-    settings = stated or KueueSettings(fair_sharing=FairSharingSettings() if fair else None)
+    fair_sharing = FairSharingSettings() if reports_shares else None
+    settings = stated_settings or KueueSettings(fair_sharing=fair_sharing)
     charge_work(Units.WORKLOAD_QUEUED * len(snapshot.all(KueueWorkload)))
     state = KueueState(snapshot, settings)
-    gaps = GapFinder(state, has_settings=stated is not None)
-    first = _run_round(state, gaps)
+    gaps = GapFinder(state, has_settings=stated_settings is not None)
+    first_round = _run_round(state, gaps)
 
     def try_now(key: str) -> AdmissionTry | None:
         applicant = state.applicants.get(key)
@@ -66,70 +75,85 @@ def replay_admission(snapshot: Snapshot) -> AdmissionReplay:
         return nominate(applicant, applicant.queue, {}).result
 
     @cache
-    def later(most: int) -> tuple[AdmissionRound, ...]:
-        rounds: list[AdmissionRound] = []
-        if any(
+    def run_later_rounds(max_rounds: int) -> tuple[AdmissionRound, ...]:
+        has_evictions_under_way = any(
             applicant.eviction and applicant.held is not None
             for applicant in state.applicants.values()
-        ):
-            again = KueueState(snapshot, settings)  # `try_now` still needs the first state
-            again.settle()
-            while len(rounds) < most and again.release_evicted():
-                rounds.append(_run_round(again, gaps))
+        )
+        if not has_evictions_under_way:
+            return ()
+        # Repeat the first round on a new state, because `try_now` needs `state` unchanged.
+        later_state = KueueState(snapshot, settings)
+        later_state.settle()
+        rounds: list[AdmissionRound] = []
+        while len(rounds) < max_rounds and later_state.release_evicted():
+            rounds.append(_run_round(later_state, gaps))
         return tuple(rounds)
 
-    return AdmissionReplay(first.workloads, first.cluster_queues, settings, try_now, later)
+    return AdmissionReplay(
+        first_round.workloads, first_round.cluster_queues, settings, try_now, run_later_rounds
+    )
 
 
 def _run_round(state: KueueState, gaps: GapFinder) -> AdmissionRound:
+    """Run Kueue's scheduler until nothing changes, and describe every queue and Workload."""
     had_quota = {key for key, applicant in state.applicants.items() if applicant.held is not None}
     state.settle()
-    lent = dict(pair for root in state.trees for pair in _lent(root, {}))
-    queues = {name: _standing(queue, lent[queue], gaps) for name, queue in state.queues.items()}
-    places = {key: n for queue in queues.values() for n, key in enumerate(queue.waiting, 1)}
+    lent: dict[QuotaNode, Usage] = {}
+    for root in state.trees:
+        lent.update(_attribute_lending(root, {}))
+    queues = {
+        name: _queue_standing(queue, lent[queue], gaps) for name, queue in state.queues.items()
+    }
+    places = {key: place for queue in queues.values() for place, key in enumerate(queue.waiting, 1)}
     workloads = {
-        key: _verdict(applicant, state, gaps, places.get(key), had_quota=key in had_quota)
+        key: _workload_verdict(applicant, state, gaps, places.get(key), had_quota=key in had_quota)
         for key, applicant in state.applicants.items()
     }
     return AdmissionRound(workloads, queues)
 
 
-def _standing(queue: ClusterQueueState, lent: Usage, gaps: GapFinder) -> QueueStanding:
-    without_weight, share = queue.share()
-    rounded = _MAX_SHARE if without_weight else math.ceil(share)
+def _queue_standing(queue: ClusterQueueState, lent: Usage, gaps: GapFinder) -> QueueStanding:
+    """Describe a ClusterQueue after a round. `lent` is the part of its quota that others use."""
+    borrows_at_zero_weight, share = queue.share()
+    weighted_share = _MAX_SHARE if borrows_at_zero_weight else math.ceil(share)
+    # A Workload that has evicted others moves to the front. The rest keep their order.
     line = sorted(queue.line, key=lambda applicant: applicant is not queue.preemptor)
     return QueueStanding(
-        cohorts=tuple(above.name for above in queue.path[1:]),
-        quotas=tuple(_accounts(queue, lent)),
-        weighted_share=None if queue.tree.settings.fair_sharing is None else rounded,
+        cohorts=tuple(cohort.name for cohort in queue.path[1:]),
+        quotas=tuple(_quota_accounts(queue, lent)),
+        weighted_share=None if queue.tree.settings.fair_sharing is None else weighted_share,
         waiting=tuple(applicant.key for applicant in line),
         inactive=queue.inactive,
         not_checked=gaps.of_queues[queue.name],
     )
 
 
-def _verdict(
+def _workload_verdict(
     applicant: Applicant, state: KueueState, gaps: GapFinder, place: int | None, *, had_quota: bool
 ) -> WorkloadVerdict:
+    """Describe a Workload after a round. `place` is its position in its queue, if it has one."""
     obstacle = None
     behind = ""
     victims = applicant.victims
-    standing = AdmissionState.RESERVED if applicant.checks else AdmissionState.ADMITTED
-    local = state.local_queue(applicant.workload)
+    admission_state = AdmissionState.RESERVED if applicant.checks else AdmissionState.ADMITTED
+    local_queue = state.local_queue(applicant.workload)
     admission = applicant.workload.status.admission
-    named = local.spec.cluster_queue if local else ""
+    # The name to report if the snapshot does not have the Workload's ClusterQueue.
+    stated_queue_name = local_queue.spec.cluster_queue if local_queue else ""
     if applicant.held is None:
-        standing = AdmissionState.WAITING
-        (obstacle, behind) = _obstacle(applicant)
+        admission_state = AdmissionState.WAITING
+        obstacle, behind = _find_obstacle(applicant)
         if obstacle is QueueObstacle.PREEMPTING and applicant.last_try:
+            # It also waits for the victims that were being evicted before it chose them.
             victims = {victim.key: victim for victim in applicant.last_try.victims} | victims
     elif admission:
-        named = admission.cluster_queue
+        stated_queue_name = admission.cluster_queue
     return WorkloadVerdict(
         workload=applicant.workload,
-        state=standing,
+        state=admission_state,
         had_quota=had_quota,
-        cluster_queue=applicant.queue.name if applicant.queue else named,
+        cluster_queue=applicant.queue.name if applicant.queue else stated_queue_name,
         pod_sets=applicant.wanted if applicant.held is None else applicant.held,
         obstacle=obstacle,
         last_try=applicant.last_try,
@@ -142,7 +166,7 @@ def _verdict(
     )
 
 
-def _obstacle(applicant: Applicant) -> tuple[QueueObstacle | None, str]:
+def _find_obstacle(applicant: Applicant) -> tuple[QueueObstacle | None, str]:
     """Return what keeps a Workload waiting, and the key of the Workload that it waits behind."""
     if applicant.barred or applicant.queue is None:
         return applicant.barred, ""
@@ -151,88 +175,128 @@ def _obstacle(applicant: Applicant) -> tuple[QueueObstacle | None, str]:
     head = applicant.queue.head()
     if not applicant.parked and head is not None and head is not applicant:
         return QueueObstacle.BEHIND_HEAD, head.key
-    return applicant.last_try.obstacle if applicant.last_try else None, applicant.behind
+    obstacle = applicant.last_try.obstacle if applicant.last_try else None
+    return obstacle, applicant.behind
 
 
-def _accounts(node: ClusterQueueState, lent: Usage) -> Iterator[QuotaAccount]:
-    for slot in dict.fromkeys((*node.total, *(slot for slot, used in node.used.items() if used))):
+def _quota_accounts(queue: ClusterQueueState, lent: Usage) -> Iterator[QuotaAccount]:
+    """Yield an account for each flavor and resource in which the queue has quota or usage."""
+    used_slots = [slot for slot, used in queue.used.items() if used]
+    for slot in dict.fromkeys((*queue.total, *used_slots)):
         yield QuotaAccount(
             *slot,
-            nominal=node.nominal.get(slot, 0),
-            used=node.used[slot],
-            free=max(0, node.free(slot)),
-            maximum=node.maxima.get(slot, 0),
+            nominal=queue.nominal.get(slot, 0),
+            used=queue.used[slot],
+            free=max(0, queue.free(slot)),
+            maximum=queue.maxima.get(slot, 0),
             lent=lent.get(slot, 0),
-            borrowing_limit=node.borrowing_limit.get(slot),
-            lending_limit=node.lending_limit.get(slot),
+            borrowing_limit=queue.borrowing_limit.get(slot),
+            lending_limit=queue.lending_limit.get(slot),
             holders={
                 applicant.key: applicant.usage[slot]
-                for applicant in node.holders
+                for applicant in queue.holders
                 if applicant.usage.get(slot)
             },
         )
 
 
-def _lent(node: QuotaNode, usage: Usage) -> Iterator[tuple[QuotaNode, Usage]]:
-    """Yield a node that lends `own`, and all nodes below it, each with what it lends.
+def _attribute_lending(node: QuotaNode, lent: Usage) -> Iterator[tuple[QuotaNode, Usage]]:
+    """Yield a cohort or queue and all below it, each with the part of its quota that others use.
 
-    What members borrow comes first from the cohort's own quota, then from the idle quota of the
-    other members, in proportion.
+    `lent` is that part for `node` itself. Kueue pools the quota of a cohort and does not track who
+    lends. Here, borrowed quota comes first from the cohort's own nominal quota, and then from the
+    idle quota of its children, in proportion.
     """
-    yield node, usage
-    parts: dict[QuotaNode, dict[Slot, int]] = {child: {} for child in node.children}
-    for slot in node.total if parts else ():
-        spare = {c: c.total.get(slot, 0) - max(c.used[slot], c.kept.get(slot, 0)) for c in parts}
-        idle = sum(value for value in spare.values() if value > 0)
-        borrowed = idle - sum(spare.values())
-        rest = min(idle, max(0, borrowed + usage.get(slot, 0) - node.nominal.get(slot, 0)))
-        for child, value in spare.items():
-            if value > 0:
-                parts[child][slot] = part = rest * value // idle
-                rest = rest - part
-                idle = idle - value
-    for child, amounts in parts.items():
-        yield from _lent(child, amounts)
+    yield node, lent
+    if not node.children:
+        return
+    lent_by_child: dict[QuotaNode, dict[Slot, int]] = {child: {} for child in node.children}
+    for slot in node.total:
+        # A child's spare quota is negative if the child borrows.
+        spare_by_child = {
+            child: child.total.get(slot, 0) - max(child.used[slot], child.kept.get(slot, 0))
+            for child in node.children
+        }
+        idle = sum(spare for spare in spare_by_child.values() if spare > 0)
+        borrowed = -sum(spare for spare in spare_by_child.values() if spare < 0)
+        beyond_nominal = max(0, borrowed + lent.get(slot, 0) - node.nominal.get(slot, 0))
+        to_attribute = min(idle, beyond_nominal)
+        for child, spare in spare_by_child.items():
+            if spare > 0:
+                # Dividing what remains makes the rounded parts add up exactly.
+                part = to_attribute * spare // idle
+                lent_by_child[child][slot] = part
+                to_attribute -= part
+                idle -= spare
+    for child, amounts in lent_by_child.items():
+        yield from _attribute_lending(child, amounts)
 
 
-_MODELLED: Final = ("AdmissionCheckInactive", "AdmissionCheckNotFound", "FlavorNotFound", "Stopped")
+_MODELLED_INACTIVITY_REASONS: Final = (
+    "AdmissionCheckInactive",
+    "AdmissionCheckNotFound",
+    "FlavorNotFound",
+    "Stopped",
+)
 """The reasons for an inactive ClusterQueue that the replay finds by itself."""
 
 
 class GapFinder:
-    """Lists what was not checked. Create it before the first cycle."""
+    """Lists what could affect admission, but was not read or is not modelled.
+
+    Create it before the first scheduling cycle, because it looks at which Workloads hold quota.
+    """
 
     def __init__(self, state: KueueState, *, has_settings: bool) -> None:
         self._state = state
         self._snapshot = state.snapshot
-        ready = state.settings.wait_for_pods_ready
-        everywhere = [UncheckedPart(KueueGap.FEATURE_GATE, n) for n in state.settings.feature_gates]
-        if not has_settings:
-            everywhere.append(UncheckedPart(KueueGap.SETTINGS, decisive=False))
-        if not self._snapshot.read(KueueWorkload):
-            everywhere.append(UncheckedPart(KueueGap.UNREAD_KIND, "Workload"))
-        if ready.enable and ready.block_admission:
-            starting = (
-                applicant.key for applicant in state.applicants.values() if _is_starting(applicant)
-            )
-            first = next(starting, "")
-            everywhere.append(UncheckedPart(KueueGap.BLOCK_ADMISSION, first, decisive=bool(first)))
-        # Finished Workloads count, because a queue's status may be a moment older than they are.
-        admissions = (
-            workload.status.admission for workload in self._snapshot.all(KueueWorkload).values()
-        )
-        read = Counter(admission.cluster_queue for admission in admissions if admission)
-        in_tree: dict[CohortTree, list[UncheckedPart]] = {tree: [] for tree in state.trees.values()}
-        whole = self._snapshot.complete and self._snapshot.read(KueueWorkload)
-        for name, queue in state.queues.items():
-            if not whole and queue.item.status.reserving_workloads > read[name]:
-                in_tree[queue.tree].append(UncheckedPart(KueueGap.UNREAD_HOLDERS, name))
+        cluster_gaps = self._find_cluster_gaps(has_settings=has_settings)
+        tree_gaps = self._find_unread_holders()
         self.of_queues = {
-            name: (*self._of_queue(queue), *in_tree[queue.tree], *everywhere)
+            name: (*self._find_queue_gaps(queue), *tree_gaps[queue.tree], *cluster_gaps)
             for name, queue in state.queues.items()
         }
+        """All that was not checked for each ClusterQueue, by the queue's name."""
 
-    def _of_queue(self, queue: ClusterQueueState) -> Iterator[UncheckedPart]:
+    def _find_cluster_gaps(self, *, has_settings: bool) -> list[UncheckedPart]:
+        """Return the gaps that concern every ClusterQueue."""
+        settings = self._state.settings
+        gaps = [UncheckedPart(KueueGap.FEATURE_GATE, gate) for gate in settings.feature_gates]
+        if not has_settings:
+            gaps.append(UncheckedPart(KueueGap.SETTINGS, decisive=False))
+        if not self._snapshot.read(KueueWorkload):
+            gaps.append(UncheckedPart(KueueGap.UNREAD_KIND, "Workload"))
+        pods_ready = settings.wait_for_pods_ready
+        if pods_ready.enable and pods_ready.block_admission:
+            applicants = self._state.applicants.values()
+            blocker = next(
+                (applicant.key for applicant in applicants if _is_starting(applicant)), ""
+            )
+            gaps.append(UncheckedPart(KueueGap.BLOCK_ADMISSION, blocker, decisive=bool(blocker)))
+        return gaps
+
+    def _find_unread_holders(self) -> dict[CohortTree, list[UncheckedPart]]:
+        """Find the queues whose status counts more Workloads with quota than were read.
+
+        The result is by tree, since unknown usage in one queue affects all that share its cohort.
+        """
+        snapshot = self._snapshot
+        # Finished Workloads count, because a queue's status may be a moment older than they are.
+        admissions = (
+            workload.status.admission for workload in snapshot.all(KueueWorkload).values()
+        )
+        holders_read = Counter(admission.cluster_queue for admission in admissions if admission)
+        gaps: dict[CohortTree, list[UncheckedPart]] = {
+            tree: [] for tree in self._state.trees.values()
+        }
+        has_all_workloads = snapshot.complete and snapshot.read(KueueWorkload)
+        for name, queue in self._state.queues.items():
+            if not has_all_workloads and queue.item.status.reserving_workloads > holders_read[name]:
+                gaps[queue.tree].append(UncheckedPart(KueueGap.UNREAD_HOLDERS, name))
+        return gaps
+
+    def _find_queue_gaps(self, queue: ClusterQueueState) -> Iterator[UncheckedPart]:
+        """Yield the gaps that come from a ClusterQueue's own spec and status."""
         snapshot = self._snapshot
         spec = queue.spec
         if queue.name in self._state.circular:
@@ -240,39 +304,59 @@ class GapFinder:
         for name in dict.fromkeys(flavor for flavor, _ in queue.nominal):
             if (flavor := queue.tree.flavors.get(name)) and flavor.topology_name:
                 yield UncheckedPart(KueueGap.TOPOLOGY, name)
-        active = queue.item.status.condition("Active", "False")
-        if active and active.reason not in _MODELLED and not queue.inactive:
-            yield UncheckedPart(KueueGap.REPORTED_INACTIVE, active.reason)
+        not_active = queue.item.status.condition("Active", "False")
+        if (
+            not_active
+            and not_active.reason not in _MODELLED_INACTIVITY_REASONS
+            and not queue.inactive
+        ):
+            yield UncheckedPart(KueueGap.REPORTED_INACTIVE, not_active.reason)
         if spec.admission_scope.admission_mode == "UsageBasedAdmissionFairSharing":
             yield UncheckedPart(KueueGap.ADMISSION_FAIR_SHARING, queue.name)
         if version := queue.item.metadata.annotations.get(READ_AS):
             yield UncheckedPart(KueueGap.OLD_VERSION, version, decisive=False)
         checks = spec.admission_checks_strategy.admission_checks
-        yield from (UncheckedPart(KueueGap.ADMISSION_CHECK, c.name, decisive=False) for c in checks)
-        for kind, matters in (
-            (ResourceFlavor, any(name not in queue.tree.flavors for name, _ in queue.nominal)),
-            (AdmissionCheck, any(not snapshot.get(AdmissionCheck, c.name) for c in checks)),
-            (Cohort, spec.cohort_name),
+        for check in checks:
+            yield UncheckedPart(KueueGap.ADMISSION_CHECK, check.name, decisive=False)
+        lacks_flavor = any(
+            flavor_name not in queue.tree.flavors for flavor_name, _ in queue.nominal
+        )
+        lacks_check = any(not snapshot.get(AdmissionCheck, check.name) for check in checks)
+        for kind, is_needed in (
+            (ResourceFlavor, lacks_flavor),
+            (AdmissionCheck, lacks_check),
+            (Cohort, bool(spec.cohort_name)),
         ):
-            if matters and not snapshot.read(kind):
+            if is_needed and not snapshot.read(kind):
                 # Most cohorts have no object, so a file without any is taken to lack nothing.
                 decisive = kind is not Cohort or kind.kind_name in snapshot.unread
                 yield UncheckedPart(KueueGap.UNREAD_KIND, kind.kind_name, decisive)
 
     def of_workload(self, applicant: Applicant, *, had_quota: bool) -> tuple[UncheckedPart, ...]:
-        found = [
-            UncheckedPart(KueueGap.ADMISSION_CHECK, n, decisive=False) for n in applicant.checks
-        ]
-        ready = self._state.settings.wait_for_pods_ready
-        if ready.enable and (_is_starting(applicant) or applicant.barred is QueueObstacle.BACKOFF):
-            found.append(UncheckedPart(KueueGap.PODS_READY_TIMEOUT, ready.timeout, decisive=False))
-        if not had_quota:
-            found += self._of_waiting(applicant)
-            of_queue = self.of_queues[applicant.queue.name] if applicant.queue else ()
-            found += (part for part in of_queue if part.gap is not KueueGap.ADMISSION_CHECK)
-        return tuple(found)
+        """Return what was not checked for a Workload.
 
-    def _of_waiting(self, applicant: Applicant) -> Iterator[UncheckedPart]:
+        If it `had_quota` before the round, only what may follow the reservation matters.
+        """
+        gaps = [
+            UncheckedPart(KueueGap.ADMISSION_CHECK, name, decisive=False)
+            for name in applicant.checks
+        ]
+        pods_ready = self._state.settings.wait_for_pods_ready
+        if pods_ready.enable and (
+            _is_starting(applicant) or applicant.barred is QueueObstacle.BACKOFF
+        ):
+            gaps.append(
+                UncheckedPart(KueueGap.PODS_READY_TIMEOUT, pods_ready.timeout, decisive=False)
+            )
+        if not had_quota:
+            gaps += self._find_waiting_workload_gaps(applicant)
+            queue_gaps = self.of_queues[applicant.queue.name] if applicant.queue else ()
+            # The checks that apply to this Workload are listed above.
+            gaps += (part for part in queue_gaps if part.gap is not KueueGap.ADMISSION_CHECK)
+        return tuple(gaps)
+
+    def _find_waiting_workload_gaps(self, applicant: Applicant) -> Iterator[UncheckedPart]:
+        """Yield the gaps that come from the Workload itself, or from objects that it needs."""
         snapshot = self._snapshot
         workload = applicant.workload
         if applicant.barred is QueueObstacle.NOT_READ and applicant.queue is None:
@@ -291,7 +375,7 @@ class GapFinder:
         if not snapshot.read(LimitRange):
             yield UncheckedPart(KueueGap.UNREAD_KIND, "LimitRange", decisive=False)
         if not snapshot.read(RuntimeClass) and any(
-            d.spec.runtime_class_name for d in applicant.demands
+            demand.spec.runtime_class_name for demand in applicant.demands
         ):
             yield UncheckedPart(KueueGap.UNREAD_KIND, "RuntimeClass", decisive=False)
 

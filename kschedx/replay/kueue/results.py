@@ -1,4 +1,8 @@
-"""What a replay of Kueue's admission finds, as typed values.
+"""The result types of `replay_admission`, which computes what Kueue would do with a cluster.
+
+`AdmissionReplay`, at the end of the file, is the whole result. It has a `WorkloadVerdict` for each
+Workload, which says whether the Workload gets quota or why it waits, and a `QueueStanding` for each
+ClusterQueue. The "head" of a queue is the waiting Workload that Kueue tries next.
 
 Amounts are millicores for cpu, and otherwise whole units. A Workload's key is "namespace/name".
 """
@@ -16,7 +20,7 @@ Usage = Mapping[Slot, int]
 
 
 class AdmissionState(Enum):
-    """Whether a Workload has quota, and may make its pods."""
+    """Whether a Workload has quota, and may create its pods."""
 
     ADMITTED = "admitted"
     RESERVED = "reserved"
@@ -28,19 +32,21 @@ class QueueObstacle(Enum):
     """What keeps a Workload from getting quota."""
 
     NOT_READ = auto()
-    """Its LocalQueue or ClusterQueue was not read, or its cohorts form a circle."""
+    """The Workload's LocalQueue or ClusterQueue was not read, or the cohorts form a cycle."""
     NO_LOCAL_QUEUE = auto()
     LOCAL_QUEUE_STOPPED = auto()
     NO_CLUSTER_QUEUE = auto()
     CLUSTER_QUEUE_INACTIVE = auto()
     DEACTIVATED = auto()
+    """The Workload's `spec.active` is false."""
     GATED = auto()
-    """The annotation admission-gated-by is set."""
+    """The Workload has the annotation admission-gated-by."""
     ON_HOLD = auto()
-    """The controller of its job holds it back, or replacement pods are missing."""
+    """The controller of the job holds the Workload back, or replacement pods are missing."""
     BACKOFF = auto()
+    """The Workload was evicted, and is not due to return to its queue yet."""
     BEHIND_HEAD = auto()
-    """The head of its queue neither is admitted nor steps aside."""
+    """Another Workload is the head of the queue, and is neither admitted nor set aside."""
     TWIN = auto()
     """A Workload with the same priority and pods did not fit, so this one was not tried."""
     NAMESPACE = auto()
@@ -51,11 +57,11 @@ class QueueObstacle(Enum):
     NO_VICTIMS = auto()
     """The quota is in use, and the queue's policies allow no evictions that free enough."""
     PREEMPTING = auto()
-    """It evicts other Workloads, and waits until they have given their quota back."""
+    """The Workload evicts others, and waits until they have given their quota back."""
     VICTIMS_TAKEN = auto()
     """The head of another queue goes first, and evicts the same Workloads."""
     QUOTA_TAKEN = auto()
-    """It would fit, but the head of another queue goes first and claims the quota."""
+    """The Workload would fit, but the head of another queue goes first and claims the quota."""
 
 
 class UncoveredResource(Record):
@@ -104,6 +110,7 @@ class FlavorLabels(Record):
 
 
 Misfit = UncoveredResource | AboveMaximum | QuotaInUse | FlavorTaint | FlavorLabels
+"""A reason why a pod set does not get a flavor, or gets it only by preemption."""
 
 
 class InvalidResources(Record):
@@ -127,9 +134,12 @@ class PodSetQuota(Record):
     requests: Mapping[str, int]
     """The requests of all these pods together, by resource."""
     flavors: Mapping[str, str] = {}
-    """The flavor by resource. With `misfits`, these are the flavors in which it would preempt."""
+    """The flavor of each resource. If there are `misfits`, the pod set needs preemption for it."""
     misfits: tuple[Misfit, ...] = ()
-    """Why flavors do not fit, in the queue's order. Kueue stops at the first group without one."""
+    """Why flavors do not fit, in the order in which the ClusterQueue lists them.
+
+    Kueue stops at the first resource group in which the pod set gets no flavor.
+    """
 
 
 class AdmissionTry(Record):
@@ -140,6 +150,7 @@ class AdmissionTry(Record):
     pod_sets: tuple[PodSetQuota, ...] = ()
     """The pod sets up to the first that gets no flavor."""
     victims: tuple[KueueWorkload, ...] = ()
+    """The Workloads that would have to be evicted."""
     invalid: tuple[InvalidResources, ...] = ()
 
 
@@ -147,17 +158,20 @@ class WorkloadEviction(Record):
     """Why a Workload must give its quota back."""
 
     reason: str
-    """The reason of its condition Evicted, such as Preempted or ClusterQueueStopped."""
+    """The reason of the Workload's condition Evicted, such as Preempted or ClusterQueueStopped."""
     recorded: bool = False
-    """Whether the snapshot has this eviction. Otherwise the replay made it."""
+    """True if the Workload's status already has this eviction, False if the replay predicts it."""
     by: str = ""
-    """The key of the Workload that preempts it in the replay."""
+    """The key of the preempting Workload; empty unless the replay predicts a preemption."""
     preemption: str = ""
-    """The reason of its condition Preempted in the replay, such as InClusterQueue."""
+    """For a predicted preemption, the reason of the condition Preempted, such as InClusterQueue."""
 
 
 class KueueGap(Enum):
-    """Something that can affect admission, and that the replay does not model or did not read."""
+    """Something that can affect admission, and that the replay does not model or did not read.
+
+    "The subject" below is the `subject` of an `UncheckedPart` with that gap.
+    """
 
     TOPOLOGY = auto()
     """A flavor has a topologyName, so nodes count too. The subject is the flavor."""
@@ -168,25 +182,25 @@ class KueueGap(Enum):
     DEVICE_CLAIMS = auto()
     """A pod set has resourceClaims. The subject is the Workload."""
     ELASTIC_JOB = auto()
-    """The subject is the Workload."""
+    """The job may be resized while it runs. The subject is the Workload."""
     ADMISSION_FAIR_SHARING = auto()
     """The order depends on past usage. The subject is the ClusterQueue."""
     ADMISSION_CHECK = auto()
-    """The replay ends at reserved quota. The subject is the check."""
+    """An admission check decides after quota is reserved. The subject is the check."""
     PODS_READY_TIMEOUT = auto()
-    """Its pods are not ready, so waitForPodsReady may evict it. The subject is the timeout."""
+    """waitForPodsReady may evict a Workload with unready pods. The subject is the timeout."""
     BLOCK_ADMISSION = auto()
     """Kueue admits nothing while a Workload's pods are not ready. The subject is that Workload."""
     COHORT_CIRCLE = auto()
-    """The subject is the cohort of the queue."""
+    """The parents of a queue's cohort form a cycle. The subject is the cohort."""
     FEATURE_GATE = auto()
-    """The subject is a gate that is not at its default."""
+    """A feature gate of Kueue is not at its default. The subject is the gate."""
     OLD_VERSION = auto()
-    """The rules are those of Kueue 0.19. The subject is the API version that was read."""
+    """An older API version is replayed with the rules of Kueue 0.19. The subject is the version."""
     SETTINGS = auto()
     """Kueue's ConfigMap was not read, so the default settings are assumed."""
     UNREAD_KIND = auto()
-    """The subject is the kind, as manifests name it."""
+    """The objects of a kind were not read. The subject is the kind, as manifests name it."""
     UNREAD_HOLDERS = auto()
     """A ClusterQueue, the subject, counts more Workloads with quota than were read."""
 
@@ -196,8 +210,9 @@ class UncheckedPart(Record):
 
     gap: KueueGap
     subject: str = ""
+    """The name of what is affected. `KueueGap` says what that is for each gap."""
     decisive: bool = True
-    """Whether the verdict on quota is uncertain because of it. Otherwise this is a footnote."""
+    """True if the gap makes the verdict on quota uncertain, False if it only deserves a note."""
 
 
 class WorkloadVerdict(Record):
@@ -206,25 +221,28 @@ class WorkloadVerdict(Record):
     workload: KueueWorkload
     state: AdmissionState
     had_quota: bool
-    """Whether it held quota before this round. If not, a state other than WAITING is a forecast."""
+    """Whether the Workload held quota before this round. If not, any quota is a forecast."""
     cluster_queue: str
-    """Empty if its LocalQueue is unknown."""
+    """The name of the Workload's ClusterQueue; empty if its LocalQueue is unknown."""
     pod_sets: tuple[PodSetQuota, ...]
     """All pod sets with their requests, and with their flavors if the Workload has quota."""
     obstacle: QueueObstacle | None = None
-    """None if it has quota."""
+    """What keeps the Workload waiting; None if it has quota."""
     last_try: AdmissionTry | None = None
-    """The try that Kueue's message tells of. Quota may have been taken since: see `try_now`."""
+    """Kueue's last try to admit the Workload, which the Workload's status message describes.
+
+    Others may have taken quota since. `AdmissionReplay.try_now` gives an up-to-date try.
+    """
     place: int | None = None
-    """Its place among the waiting Workloads of its ClusterQueue, from 1."""
+    """The position among the Workloads that wait in the ClusterQueue, starting at 1."""
     behind: str = ""
-    """The key of the other Workload, for BEHIND_HEAD, TWIN, VICTIMS_TAKEN and QUOTA_TAKEN."""
+    """The key of the Workload in the way, for BEHIND_HEAD, TWIN, VICTIMS_TAKEN and QUOTA_TAKEN."""
     victims: tuple[KueueWorkload, ...] = ()
-    """The Workloads that it evicts in this round, or whose eviction it waits for."""
+    """The Workloads that this Workload evicts in this round, or whose eviction it waits for."""
     eviction: WorkloadEviction | None = None
-    """Its own eviction. Unless it is WAITING, it still holds its quota."""
+    """Why this Workload is evicted, if it is. It still holds quota unless `state` is WAITING."""
     checks: tuple[str, ...] = ()
-    """The admission checks that apply to it, if it is RESERVED."""
+    """The admission checks that apply to the Workload, if `state` is RESERVED."""
     not_checked: tuple[UncheckedPart, ...] = ()
 
 
@@ -234,14 +252,18 @@ class QuotaAccount(Record):
     flavor: str
     resource: str
     nominal: int
-    """What it can use without borrowing."""
+    """What the queue can use without borrowing."""
     used: int
     free: int
     """What a Workload could get now, with borrowing."""
     maximum: int
     """What a Workload could get if the whole cohort were idle."""
     lent: int
-    """Its unused quota that others use. Kueue pools it, so this is a proportional share."""
+    """How much of the queue's unused quota other queues use.
+
+    Kueue pools the quota of a cohort, so what is borrowed is attributed to the lenders in
+    proportion.
+    """
     borrowing_limit: int | None
     lending_limit: int | None
     holders: Mapping[str, int]
@@ -258,25 +280,28 @@ class Inactivity(Record):
     reason: str
     """Stopped, FlavorNotFound, AdmissionCheckNotFound or AdmissionCheckInactive."""
     names: tuple[str, ...] = ()
-    """The flavors or checks."""
+    """The names of the flavors or admission checks that are missing or inactive."""
 
 
 class QueueStanding(Record):
     """A ClusterQueue once Kueue has nothing more to do."""
 
     cohorts: tuple[str, ...]
-    """The cohorts above it, the nearest first."""
+    """The cohorts above the queue, the nearest first."""
     quotas: tuple[QuotaAccount, ...]
     weighted_share: int | None
-    """Its share under fair sharing; None without fair sharing."""
+    """The queue's share under fair sharing; None without fair sharing."""
     waiting: tuple[str, ...]
-    """The keys of the Workloads that wait in it, in Kueue's order."""
+    """The keys of the Workloads that wait in the queue, in Kueue's order."""
     inactive: tuple[Inactivity, ...]
     not_checked: tuple[UncheckedPart, ...]
 
 
 class AdmissionRound(Record):
-    """The state at which Kueue comes to rest while evicted Workloads still hold their quota."""
+    """The state after Kueue's scheduler has run until nothing changes, which is one "round".
+
+    The Workloads that are evicted in a round still hold their quota at its end.
+    """
 
     workloads: Mapping[str, WorkloadVerdict]
     """Every Workload that is not finished, by key."""
@@ -284,7 +309,7 @@ class AdmissionRound(Record):
 
 
 class AdmissionReplay(AdmissionRound):
-    """What Kueue would do with a snapshot."""
+    """What Kueue would do with a snapshot: the first round, and ways to look further."""
 
     settings: KueueSettings
     try_now: Callable[[str], AdmissionTry | None]
@@ -294,8 +319,8 @@ class AdmissionReplay(AdmissionRound):
     is None if the Workload has quota or no ClusterQueue.
     """
     later: Callable[[int], tuple[AdmissionRound, ...]]
-    """Replays the rounds that follow each time all evicted Workloads have given their quota back.
+    """Replays the following rounds. Before each, all evicted Workloads give their quota back.
 
-    There are none without evictions. The argument is their largest number.
-    Each costs about as much as the first round.
+    The argument is the largest number of rounds to replay. Without evictions, there are none. Each
+    round takes about as long to compute as the first.
     """

@@ -1,4 +1,8 @@
-"""The user's choice of scheduler, which can be made without loading any scheduler."""
+"""The user's choice of the scheduler to replay: its kind, version, feature gates and configuration.
+
+factory.py creates the schedulers from a `SchedulerChoice`. The class has a module of its own so
+that a choice can be made without importing any scheduler.
+"""
 
 from __future__ import annotations
 
@@ -16,13 +20,15 @@ class SchedulerChoice(Record):
     """The user's choice of scheduler. Anything that is not chosen is derived from the snapshot."""
 
     engine: str | None = None
-    """Name of the scheduler engine, which is a key of `factory.ENGINES`."""
+    """The kind of scheduler, such as "kube" or "volcano": a key of `factory.ENGINES`."""
     version: str | None = None
     """The Kubernetes version, such as "1.35" or "1.35.4"."""
     gates: Mapping[str, bool] = field(default_factory=dict)
+    """The feature gates that are turned on or off explicitly, by name."""
     configuration: Any = None
     """The scheduler's configuration as parsed YAML or JSON; None for the default."""
     configuration_file: str = ""
+    """The name of the file that `configuration` comes from, for error messages."""
     volcano_settings: ConfigMap | None = None
     """Volcano's ConfigMap from the snapshot.
 

@@ -1,4 +1,9 @@
-"""The scheduler factory, which is the only module that creates schedulers."""
+"""Create the scheduler models for a cluster. No other module creates schedulers.
+
+An "engine" is a kind of scheduler that kschedx can model: kube-scheduler, its old version 1.11, or
+Volcano. If the user chooses an engine, only that one is created. Otherwise kube-scheduler is the
+default, and Volcano serves the pods whose `schedulerName` is "volcano".
+"""
 
 from collections.abc import Callable, Iterator, Mapping
 from typing import Final
@@ -26,61 +31,62 @@ class Engine(Record):
     """Whether the scheduler has the same version as the cluster."""
 
 
-def _kube(release: Release, request: SchedulerChoice) -> Scheduler:
+def _make_kube_scheduler(release: Release, choice: SchedulerChoice) -> Scheduler:
     configuration = KubeConfiguration()
-    if request.configuration is not None:
-        configuration = parse_configuration(request.configuration, request.configuration_file)
-    return KubeScheduler(release, configuration, request.other_names)
+    if choice.configuration is not None:
+        configuration = parse_configuration(choice.configuration, choice.configuration_file)
+    return KubeScheduler(release, configuration, choice.other_names)
 
 
-def _volcano(release: Release, request: SchedulerChoice) -> Scheduler:
-    # Not at the top: few clusters have it.
+def _make_volcano_scheduler(release: Release, choice: SchedulerChoice) -> Scheduler:
+    # Imported here for a fast start, since few clusters have Volcano.
     from kschedx.replay.schedulers.volcano import configuration as volcano
     from kschedx.replay.schedulers.volcano.scheduler import VolcanoScheduler
 
-    if request.configuration is not None:
-        file = request.configuration_file
-        configured = volcano.parse_configuration(request.configuration, file)
+    if choice.configuration is not None:
+        file = choice.configuration_file
+        configuration = volcano.parse_configuration(choice.configuration, file)
     else:
-        configured = volcano.settings_of(request.volcano_settings)
-    return VolcanoScheduler(configured)
+        configuration = volcano.settings_of(choice.volcano_settings)
+    return VolcanoScheduler(configuration)
 
 
-def _legacy(release: Release, request: SchedulerChoice) -> Scheduler:
+def _make_legacy_scheduler(release: Release, choice: SchedulerChoice) -> Scheduler:
     """Create the model of kube-scheduler 1.11.
 
     `release`, the cluster's Kubernetes version, is ignored because this model is always 1.11.
     """
-    # Not at the top: few runs need it.
+    # Imported here for a fast start, since few runs need this model.
     from kschedx.replay.schedulers.legacy.cycle import LegacyScheduler
     from kschedx.replay.schedulers.legacy.policy import ResolvedPolicy, parse_policy
 
     policy = ResolvedPolicy()
-    if request.configuration is not None:
-        policy = parse_policy(request.configuration, request.configuration_file)
+    if choice.configuration is not None:
+        policy = parse_policy(choice.configuration, choice.configuration_file)
     return LegacyScheduler(policy)
 
 
 DEFAULT_ENGINE: Final = "kube"
 ENGINES: Final[dict[str, Engine]] = {
-    DEFAULT_ENGINE: Engine(_kube),
-    "legacy": Engine(_legacy, follows_cluster=False),
-    VOLCANO: Engine(_volcano, frozenset((VOLCANO,)), follows_cluster=False),
+    DEFAULT_ENGINE: Engine(_make_kube_scheduler),
+    "legacy": Engine(_make_legacy_scheduler, follows_cluster=False),
+    VOLCANO: Engine(_make_volcano_scheduler, frozenset((VOLCANO,)), follows_cluster=False),
 }
 
 
-def _request_for(name: str, request: SchedulerChoice) -> SchedulerChoice:
-    """Return the user's scheduler settings, adjusted for the scheduler engine `name`.
+def _choice_for_engine(engine_name: str, choice: SchedulerChoice) -> SchedulerChoice:
+    """Return the user's scheduler settings, adjusted for the scheduler engine `engine_name`.
 
     A configuration meant for a different engine is removed. For example, a Volcano configuration is
     not passed to kube-scheduler.
     """
-    if request.configuration is None:
-        return request
+    if choice.configuration is None:
+        return choice
     from kschedx.replay.schedulers.volcano.configuration import is_configuration
 
-    for_volcano = is_configuration(request.configuration)
-    return request if (name == VOLCANO) == for_volcano else replace(request, configuration=None)
+    is_for_volcano = is_configuration(choice.configuration)
+    suits_engine = is_for_volcano == (engine_name == VOLCANO)
+    return choice if suits_engine else replace(choice, configuration=None)
 
 
 class _OtherSchedulers(Mapping[str, Scheduler]):
@@ -89,23 +95,24 @@ class _OtherSchedulers(Mapping[str, Scheduler]):
     Each scheduler is created on first use.
     """
 
-    def __init__(self, release: Release, request: SchedulerChoice) -> None:
+    def __init__(self, release: Release, choice: SchedulerChoice) -> None:
         self._engines = {
-            scheduler_name: (engine, _request_for(name, request))
+            scheduler_name: (engine, _choice_for_engine(name, choice))
             for name, engine in ENGINES.items()
             for scheduler_name in engine.scheduler_names
         }
         self._release = release
-        self._made: dict[str, Scheduler] = {}
-        for name, (_, engine_request) in self._engines.items():
-            if engine_request.configuration is not None:
-                self[name]  # an error in it must not wait
+        self._schedulers: dict[str, Scheduler] = {}
+        for name, (_, engine_choice) in self._engines.items():
+            if engine_choice.configuration is not None:
+                # Create this scheduler now, so that an invalid configuration is reported at once.
+                self[name]
 
     def __getitem__(self, name: str) -> Scheduler:
-        if name not in self._made:
-            engine, request = self._engines[name]
-            self._made[name] = engine.make(self._release, request)
-        return self._made[name]
+        if name not in self._schedulers:
+            engine, choice = self._engines[name]
+            self._schedulers[name] = engine.make(self._release, choice)
+        return self._schedulers[name]
 
     def __contains__(self, name: object) -> bool:
         return name in self._engines
@@ -117,41 +124,42 @@ class _OtherSchedulers(Mapping[str, Scheduler]):
         return len(self._engines)
 
 
-def release_of(request: SchedulerChoice, stated: str | None) -> Release:
+def release_of(choice: SchedulerChoice, stated: str | None) -> Release:
     """Return the Kubernetes release to model.
 
     This is the version that the user chose, if any. Otherwise it is `stated`, the version in the
     snapshot. Without either, the default is used. Raises KschedxError for an unknown version or
     feature gate.
     """
-    version = request.version or stated
-    return replace(parse_release(version or f"1.{DEFAULT}", request.gates), is_assumed=not version)
+    version = choice.version or stated
+    release = parse_release(version or f"1.{DEFAULT}", choice.gates)
+    return replace(release, is_assumed=not version)
 
 
 def make_schedulers(
-    request: SchedulerChoice, release: Release
+    choice: SchedulerChoice, release: Release
 ) -> tuple[Scheduler, Mapping[str, Scheduler]]:
     """Create the default scheduler and a mapping from schedulerName to the other schedulers.
 
     Raises KschedxError for a configuration that cannot be used.
     """
-    if request.engine is not None:
-        return engine_of(request).make(release, request), {}
-    default_request = _request_for(DEFAULT_ENGINE, request)
-    others = _OtherSchedulers(release, request)
-    return engine_of(request).make(release, default_request), others
+    if choice.engine is not None:
+        return engine_of(choice).make(release, choice), {}
+    default_choice = _choice_for_engine(DEFAULT_ENGINE, choice)
+    others = _OtherSchedulers(release, choice)
+    return engine_of(choice).make(release, default_choice), others
 
 
-def engine_of(request: SchedulerChoice) -> Engine:
+def engine_of(choice: SchedulerChoice) -> Engine:
     """Return the kind of scheduler to model, such as kube-scheduler or Volcano.
 
     This is the user's choice, or else the default. Raises KschedxError if the chosen name is
     unknown.
     """
-    if request.engine is not None and request.engine not in ENGINES:
+    if choice.engine is not None and choice.engine not in ENGINES:
         raise UsageError(
             "unknown-scheduler",
-            f"no scheduler {request.engine!r}",
+            f"no scheduler {choice.engine!r}",
             hint=f"kschedx replays {', '.join(ENGINES)}",
         )
-    return ENGINES[request.engine or DEFAULT_ENGINE]
+    return ENGINES[choice.engine or DEFAULT_ENGINE]

@@ -1,6 +1,8 @@
 """The base class of all causes that keep a pod from being scheduled.
 
-This module also has the causes that any rule can report, such as NotModelled.
+Where the real scheduler's filter plugins return a message such as "Insufficient cpu", those of
+kschedx return a `Cause`: a record with the numbers behind the message, which can describe itself to
+users. This module also has the causes that any rule can report, such as `NotModelled`.
 """
 
 import enum
@@ -45,7 +47,10 @@ class Cause(Record):
     code: ClassVar[str]
     default_outcome: ClassVar[FilterResult] = FilterResult.UNRESOLVABLE
     fixed_sentence: ClassVar[str]
-    """The `sentence`, if it needs only the fields. {queue} stands for the field of that name."""
+    """A template for `sentence`, in which a placeholder such as {queue} stands for a field.
+
+    A subclass either sets this template or overrides `sentence`.
+    """
     has_detail: ClassVar[bool] = True
     """Whether `detail` adds anything to `subject`."""
 
@@ -69,6 +74,7 @@ class Cause(Record):
         return self.sentence()
 
     def facts(self) -> dict[str, Any]:
+        """Return the cause's values by field name, for JSON reports and for `fixed_sentence`."""
         return {name: getattr(self, name) for name in self.__struct_fields__}
 
     def subject(self) -> str:
@@ -93,7 +99,8 @@ class Cause(Record):
     def pattern(self) -> Hashable:
         """Return a key that is equal for causes that differ only in their amounts.
 
-        Such causes have the same label, outcome and category, and the same text of the scheduler.
+        Nodes are grouped by this key. Causes with equal keys must therefore have the same label,
+        outcome and category, and lead to the same message of the real scheduler.
         """
         return self
 
@@ -116,21 +123,22 @@ class CompoundCause(Cause):
         return "; ".join(self.clauses())
 
 
-def introduced(words: str, clauses: Sequence[str]) -> tuple[str, ...]:
-    """Return the clauses with some words before the first."""
-    return f"{words} {clauses[0]}", *clauses[1:]
+def introduced(prefix: str, clauses: Sequence[str]) -> tuple[str, ...]:
+    """Return the clauses with `prefix` and a space put before the first clause."""
+    return f"{prefix} {clauses[0]}", *clauses[1:]
 
 
 class AnyClaimCause(Cause):
     """Base class of the causes that concern one claim of the pod, for a volume or for devices."""
 
     claim_kind: ClassVar[str]
+    """"PersistentVolumeClaim" or "ResourceClaim"."""
 
     claim: str
     """The claim's "namespace/name"."""
 
     def describe(self, claim: str) -> str:
-        """Return the cause's sentence, in which the claim is called `claim`."""
+        """Return the cause's sentence, with `claim` as the text that names the claim."""
         return self.fixed_sentence.format_map(self.facts() | {"claim": claim})
 
     def sentence(self) -> str:
@@ -141,7 +149,10 @@ class AnyClaimCause(Cause):
 
 
 class SnapshotLacks(Cause):
-    """The snapshot lacks a kind of object that a scheduling rule needs."""
+    """A scheduling rule cannot be checked, because it needs a kind of object that was not read.
+
+    The snapshot is the set of objects that kschedx has read from the cluster or from files.
+    """
 
     code = "snapshot-lacks"
     default_outcome = FilterResult.NOT_CHECKED
@@ -166,20 +177,20 @@ class SnapshotLacks(Cause):
         return cls(kind, f"{kind} {key}", key.rpartition("/")[0], is_named=True)
 
     @property
-    def _objects(self) -> str:
+    def _missing_objects(self) -> str:
         place = f" of namespace {self.namespace}" if self.namespace else ""
         return f"{self.kind} objects{place}"
 
     def sentence(self) -> str:
         looked_up = f" ({self.what})" if self.what else ""
-        return f"no {self._objects} were read{looked_up}"
+        return f"no {self._missing_objects} were read{looked_up}"
 
     def facts(self) -> dict[str, Any]:
         return {"kind": self.kind, "what": self.what, "namespace": self.namespace}
 
     def describe_lack(self) -> str:
         """Return words such as "no Namespace objects were read"."""
-        return f"no {self._objects} were read"
+        return f"no {self._missing_objects} were read"
 
     def subject(self) -> str:
         return f"not checked: {self.describe_lack()}"
@@ -208,9 +219,11 @@ class FilterFailed(Cause):
     code = "filter-failed"
     error: str
     cause: Cause | None = None
+    """The cause behind the error, if there is one. The sentence then describes it instead."""
 
     def sentence(self) -> str:
-        return f"a filter fails ({self.error if self.cause is None else self.cause.sentence()})"
+        reason = self.error if self.cause is None else self.cause.sentence()
+        return f"a filter fails ({reason})"
 
     def facts(self) -> dict[str, Any]:
         return {"error": self.error}

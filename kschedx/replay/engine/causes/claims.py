@@ -1,4 +1,9 @@
-"""Causes related to a pod's PersistentVolumeClaims, their volumes and their StorageClasses."""
+"""Causes related to a pod's PersistentVolumeClaims, their volumes and their StorageClasses.
+
+Each class is one reason why the scheduler's volume plugins reject a pod, such as a claim that does
+not exist. `sentence` words the reason in full, `subject` is its short label in a table of nodes,
+and `detail` is shown below that label. `Cause` in cause.py documents these methods.
+"""
 
 from collections.abc import Mapping, Sequence
 from typing import Any, Self
@@ -84,11 +89,13 @@ class ClaimNotBound(ClaimCause):
         return f"claim {self.claim} is not bound"
 
 
-def _any_of(terms: Sequence[str]) -> str:
+def _join_with_or(terms: Sequence[str]) -> str:
+    """Join alternatives with "or". Without any alternative, no node can match."""
     return " or ".join(terms) or "no node"
 
 
-def _node_has(labels: Sequence[str]) -> str:
+def _describe_node_labels(labels: Sequence[str]) -> str:
+    """Describe the node's relevant labels, each given as "key=value"."""
     return f"the node has {', '.join(labels) or 'none of these labels'}"
 
 
@@ -98,37 +105,38 @@ class VolumeOutOfReach(ClaimCause):
     code = "volume-out-of-reach"
     volume: str
     wanted: tuple[str, ...]
-    """The node affinity terms of the volume; a node has to match one of them."""
+    """The node affinity terms of the volume, as text; a node has to match one of them."""
     has: tuple[str, ...]
     """The node's labels that the volume's node affinity names, each as "key=value"."""
     terms: Hidden[tuple[NodeSelectorTerm, ...]] = ()
-    """The terms that `wanted` shows. Under CSI migration, they name the driver's zone label."""
+    """The terms of `wanted` as objects. Under CSI migration, they name the driver's zone label."""
 
     @classmethod
     def from_node(
         cls, claim: str, volume: str, terms: Sequence[NodeTerm], labels: Mapping[str, str]
     ) -> Self:
         """Create the cause for a node whose labels match none of the volume's affinity terms."""
-        keys = {e.key for term in terms for e in term.term.match_expressions}
+        selector_terms = tuple(term.term for term in terms)
+        keys = {expression.key for term in selector_terms for expression in term.match_expressions}
         return cls(
             claim,
             volume,
-            tuple(show_node_term(term.term) for term in terms),
-            tuple(f"{key}={labels[key]}" for key in sorted(keys) if key in labels),
-            tuple(term.term for term in terms),
+            wanted=tuple(show_node_term(term) for term in selector_terms),
+            has=tuple(f"{key}={labels[key]}" for key in sorted(keys) if key in labels),
+            terms=selector_terms,
         )
 
     def facts(self) -> dict[str, Any]:
         return {name: value for name, value in super().facts().items() if name != "terms"}
 
     def sentence(self) -> str:
-        return f"{self.subject()}, {_node_has(self.has)}"
+        return f"{self.subject()}, {_describe_node_labels(self.has)}"
 
     def subject(self) -> str:
-        return f"volume of claim {self.claim} is only accessible from {_any_of(self.wanted)}"
+        return f"volume of claim {self.claim} is only accessible from {_join_with_or(self.wanted)}"
 
     def detail(self) -> str:
-        return _node_has(self.has)
+        return _describe_node_labels(self.has)
 
 
 class BoundVolumeMissing(ClaimCause):
@@ -207,14 +215,16 @@ class TopologyNotAllowed(ClaimCause):
     def sentence(self) -> str:
         return (
             f"StorageClass {self.storage_class} of claim {self.claim} provisions volumes only for "
-            f"{_any_of(self.wanted)}, {_node_has(self.has)}"
+            f"{_join_with_or(self.wanted)}, {_describe_node_labels(self.has)}"
         )
 
     def subject(self) -> str:
-        return f"class {self.storage_class} provisions volumes only for {_any_of(self.wanted)}"
+        return (
+            f"class {self.storage_class} provisions volumes only for {_join_with_or(self.wanted)}"
+        )
 
     def detail(self) -> str:
-        return f"claim {self.claim}, {_node_has(self.has)}"
+        return f"claim {self.claim}, {_describe_node_labels(self.has)}"
 
 
 class StorageExhausted(ClaimCause):
@@ -296,6 +306,7 @@ class VolumeInOtherZone(ClaimCause):
     code = "volume-in-other-zone"
     volume: str
     label: str
+    """The key of the volume's zone or region label, such as "topology.kubernetes.io/zone"."""
     wanted: tuple[str, ...]
     """The zones or regions that the volume's label allows, sorted."""
     has: str | None
@@ -304,15 +315,15 @@ class VolumeInOtherZone(ClaimCause):
     def sentence(self) -> str:
         return (
             f"PersistentVolume {self.volume} of claim {self.claim} requires {self.label} "
-            f"{_any_of(self.wanted)}, {self._node_has}"
+            f"{_join_with_or(self.wanted)}, {self._node_label_clause}"
         )
 
     @property
-    def _node_has(self) -> str:
+    def _node_label_clause(self) -> str:
         return "the node has no such label" if self.has is None else f"the node has {self.has}"
 
     def subject(self) -> str:
-        return f"volume of claim {self.claim} requires {self.label} {_any_of(self.wanted)}"
+        return f"volume of claim {self.claim} requires {self.label} {_join_with_or(self.wanted)}"
 
     def detail(self) -> str:
-        return f"PersistentVolume {self.volume}, {self._node_has}"
+        return f"PersistentVolume {self.volume}, {self._node_label_clause}"

@@ -1,7 +1,8 @@
-"""Details of a failed device allocation: a node's devices, and why each cannot be used.
+"""Explain why a node's devices, such as GPUs, cannot be allocated to a pod's ResourceClaim.
 
-The texts built here are meant to follow a node's name, as in "n1 has 8 devices: 7 in use by
-train/old-0; 1 free; 2 needed".
+`RequestFindings` has the result for one device request on one node: the node's devices in groups,
+each either free or ruled out by a `DeviceObstacle`. The texts built here are meant to follow a
+node's name, as in "n1 has 8 devices: 7 in use by train/old-0; 1 free; 2 needed".
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -15,7 +16,8 @@ from kschedx.model.api.node import Taint
 from kschedx.model.api.quantity import is_quantity, to_nano
 from kschedx.replay.engine.causes.cause import introduced
 
-_QUANTITY: Final = lazy_compile(r"""quantity\(\s*['"]([^'"]+)['"]\s*\)""")
+_CEL_QUANTITY: Final = lazy_compile(r"""quantity\(\s*['"]([^'"]+)['"]\s*\)""")
+"""Finds the argument of `quantity("80Gi")` in a CEL expression."""
 _MAX_TEXT_LENGTH: Final = 120
 """The length at which a device selector's CEL expression is cut off in messages."""
 
@@ -57,7 +59,7 @@ def _rest_in_use_suffix(claims: Sequence[str]) -> str:
     return ", the rest in use" if claims else ""
 
 
-def _claims(names: Iterable[str]) -> tuple[str, ...]:
+def _name_claims(names: Iterable[str]) -> tuple[str, ...]:
     return tuple(f"claim {name}" for name in names)
 
 
@@ -109,16 +111,13 @@ class NotSelected(DeviceObstacle):
     """
 
     def describe_values(self) -> str:
-        return join_names(
-            [
-                (
-                    f"{_last_name(source)} is "
-                    f"{'missing' if value is None else value + self._near_miss_hint(value)}"
-                )
-                for source, value in self.readings
-                if source != "device.driver"
-            ]
-        )
+        descriptions = []
+        for cel_path, value in self.readings:
+            if cel_path == "device.driver":
+                continue
+            shown = "missing" if value is None else value + self._near_miss_hint(value)
+            descriptions.append(f"{_last_name(cel_path)} is {shown}")
+        return join_names(descriptions)
 
     def _near_miss_hint(self, value: str) -> str:
         """Return a hint if the device's `value` is just below a quantity in the selector.
@@ -127,7 +126,9 @@ class NotSelected(DeviceObstacle):
         Such near misses are common, because drivers report a little less than a device's nominal
         size.
         """
-        for wanted in _QUANTITY.findall(self.part) if is_quantity(value) else ():
+        if not is_quantity(value):
+            return ""
+        for wanted in _CEL_QUANTITY.findall(self.part):
             if is_quantity(wanted) and 0.95 * to_nano(wanted) <= to_nano(value) < to_nano(wanted):
                 return f", a little less than {wanted}"
         return ""
@@ -145,9 +146,9 @@ class NotSelected(DeviceObstacle):
         return f"none matching {self.condition}"
 
 
-def _last_name(source: str) -> str:
+def _last_name(cel_path: str) -> str:
     """Return the last name in a CEL path, such as "memory" for "device.capacity['x'].memory"."""
-    return source.rpartition(".")[2].lstrip("?") or source
+    return cel_path.rpartition(".")[2].lstrip("?") or cel_path
 
 
 class CapacityShort(DeviceObstacle):
@@ -178,7 +179,7 @@ class CapacityShort(DeviceObstacle):
         return f"with {left} ({self.needed} needed){_rest_in_use_suffix(self.claims)}"
 
     def holders(self) -> tuple[str, ...]:
-        return _claims(self.claims)
+        return _name_claims(self.claims)
 
 
 class CounterShort(DeviceObstacle):
@@ -204,7 +205,7 @@ class CounterShort(DeviceObstacle):
         )
 
     def holders(self) -> tuple[str, ...]:
-        return _claims(self.claims)
+        return _name_claims(self.claims)
 
 
 class Tainted(DeviceObstacle):
@@ -272,6 +273,7 @@ class DeviceGroup(Record):
 
     @property
     def other_class(self) -> bool:
+        """Whether the devices fail a selector of the DeviceClass, and so are not of that class."""
         return isinstance(self.obstacle, NotSelected) and bool(self.obstacle.device_class)
 
 
@@ -297,6 +299,7 @@ class RequestFindings(Record):
     Empty if the request comes from an ordinary ResourceClaim.
     """
     groups: tuple[DeviceGroup, ...] = ()
+    """The node's devices, grouped by whether and why they are unusable for this request."""
 
     @property
     def name(self) -> str:
@@ -305,17 +308,14 @@ class RequestFindings(Record):
 
     @property
     def free(self) -> int:
+        """The number of devices on the node that match the request and can be allocated."""
         return sum(len(group.devices) for group in self.groups if group.obstacle is None)
 
     @property
     def matching_count(self) -> int:
         """The number of devices on the node that match the request, whether free or in use."""
-        held = (CapacityShort, CounterShort)
         return self.free + sum(
-            len(group.devices)
-            for group in self.groups
-            if isinstance(group.obstacle, InUse)
-            or (isinstance(group.obstacle, held) and group.obstacle.claims)
+            len(group.devices) for group in self.groups if _is_due_to_other_claims(group.obstacle)
         )
 
     @property
@@ -326,6 +326,7 @@ class RequestFindings(Record):
         """
         if self.count is not None:
             return max(0, self.count - self.free)
+        # A request for all matching devices needs every one of them, and at least one.
         matching = [group for group in self.groups if not isinstance(group.obstacle, NotSelected)]
         blocked = sum(len(group.devices) for group in matching if group.obstacle is not None)
         return blocked if matching else 1
@@ -334,50 +335,72 @@ class RequestFindings(Record):
         """Describe the requested devices, such as "2 devices of class gpu.nvidia.com"."""
         if self.resource:
             return f"{self.count} {self.resource}"
-        many = "all devices" if self.count is None else format_count(self.count, "device")
-        return f"{many} of class {self.device_class}"
+        devices = "all devices" if self.count is None else format_count(self.count, "device")
+        return f"{devices} of class {self.device_class}"
 
     def describe_devices(self) -> tuple[str, ...]:
         """Describe the node's devices in clauses: "8 devices: 7 in use", "1 free", "2 needed"."""
-        groups = [group for group in self.groups if not group.other_class]
-        if not groups:
-            causes = [group.obstacle for group in self.groups]
-            values = {cause.describe_values() for cause in causes if isinstance(cause, NotSelected)}
-            others = sum(len(group.devices) for group in self.groups)
-            why = f", whose {values.pop()}" if len(values) == 1 and any(values) else ""
-            return (
-                f"no devices of class {self.device_class} ({format_count(others, 'other')}{why})",
-            )
-        number = sum(len(group.devices) for group in groups)
-        devices = format_count(number, "device")
-        parts = list(_obstacles(groups))
-        if len(parts) == 1 and not self.free:
-            _, one, every = parts[0]
-            return (f"{devices}, {inflect(number, one, every)}",)
-        texts = [f"{count} {text}" for count, text, _ in parts]
+        groups_of_class = [group for group in self.groups if not group.other_class]
+        if not groups_of_class:
+            return (self._describe_other_classes(),)
+
+        device_count = sum(len(group.devices) for group in groups_of_class)
+        devices = format_count(device_count, "device")
+        reasons = list(_count_devices_by_obstacle(groups_of_class))
+        if len(reasons) == 1 and not self.free:
+            _, text, text_of_all = reasons[0]
+            return (f"{devices}, {inflect(device_count, text, text_of_all)}",)
+
+        clauses = [f"{count} {text}" for count, text, _ in reasons]
         if self.free:
-            texts.append(f"{self.free} free")
+            clauses.append(f"{self.free} free")
         if self.count is None or self.free:
-            texts.append(f"{'all' if self.count is None else self.count} needed")
-        return introduced(f"{devices}:", texts)
+            clauses.append(f"{'all' if self.count is None else self.count} needed")
+        return introduced(f"{devices}:", clauses)
+
+    def _describe_other_classes(self) -> str:
+        """Say that the node has no device of the requested class, and count its other devices."""
+        obstacles = [group.obstacle for group in self.groups]
+        values = {
+            obstacle.describe_values()
+            for obstacle in obstacles
+            if isinstance(obstacle, NotSelected)
+        }
+        other_count = sum(len(group.devices) for group in self.groups)
+        # The values that fail the selector are shown only if all devices have the same ones.
+        why = f", whose {values.pop()}" if len(values) == 1 and any(values) else ""
+        return (
+            f"no devices of class {self.device_class} ({format_count(other_count, 'other')}{why})"
+        )
 
 
-def _obstacles(groups: Iterable[DeviceGroup]) -> Iterator[tuple[int, str, str]]:
-    """Count the unusable devices by reason, and yield (count, reason, wording for all devices)."""
+def _is_due_to_other_claims(obstacle: DeviceObstacle | None) -> bool:
+    """Return whether other claims hold the device, or a capacity or counter that it needs."""
+    if isinstance(obstacle, CapacityShort | CounterShort):
+        return bool(obstacle.claims)
+    return isinstance(obstacle, InUse)
+
+
+def _count_devices_by_obstacle(groups: Iterable[DeviceGroup]) -> Iterator[tuple[int, str, str]]:
+    """Yield for each reason the number of devices that it rules out, and its two wordings.
+
+    An example is (7, "in use by train/old-0", "all in use by train/old-0").
+    """
     groups_by_text: dict[tuple[str, str], list[DeviceGroup]] = {}
     for group in groups:
         if group.obstacle is not None:
             key = group.obstacle.text(), group.obstacle.text_of_all()
             groups_by_text.setdefault(key, []).append(group)
-    for (text, every), members in groups_by_text.items():
+    for (text, text_of_all), members in groups_by_text.items():
         obstacles = [group.obstacle for group in members if group.obstacle is not None]
-        values = list(
-            filter(None, dict.fromkeys(obstacle.describe_values() for obstacle in obstacles))
-        )
+        distinct_values = dict.fromkeys(obstacle.describe_values() for obstacle in obstacles)
+        values = [value for value in distinct_values if value]
         holders = list(dict.fromkeys(name for obstacle in obstacles for name in obstacle.holders()))
-        more = f" ({join_names(values)})" if values else ""
-        more += f" by {join_names(holders)}" if holders else ""
-        yield sum(len(group.devices) for group in members), f"{text}{more}", f"{every}{more}"
+        suffix = f" ({join_names(values)})" if values else ""
+        if holders:
+            suffix += f" by {join_names(holders)}"
+        device_count = sum(len(group.devices) for group in members)
+        yield device_count, f"{text}{suffix}", f"{text_of_all}{suffix}"
 
 
 class UnusablePool(Record):
@@ -386,6 +409,7 @@ class UnusablePool(Record):
     driver: str
     pool: str
     slices: int = 0
+    """The number of the pool's ResourceSlices that exist."""
     expected: int = 0
     """The number of ResourceSlices that the driver declares for the pool."""
     problem: str = ""
@@ -426,8 +450,8 @@ def best_alternatives(requests: Sequence[RequestFindings]) -> list[RequestFindin
     """
     best: dict[tuple[str, str], RequestFindings] = {}
     for alternative in requests:
-        key = alternative.claim, alternative.request.partition("/")[0]
-        best[key] = min(
-            best.get(key, alternative), alternative, key=lambda request: request.missing
-        )
+        request_name = alternative.request.partition("/")[0]  # without the subrequest
+        key = alternative.claim, request_name
+        best_so_far = best.get(key, alternative)
+        best[key] = min(best_so_far, alternative, key=lambda request: request.missing)
     return list(best.values())

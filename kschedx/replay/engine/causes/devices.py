@@ -1,5 +1,9 @@
 """Causes related to a pod's ResourceClaims, their DeviceClasses and a node's devices.
 
+Each class is one reason why Dynamic Resource Allocation keeps a pod Pending, such as "needs 2
+devices of class gpu.nvidia.com, but the node has 8 devices, all in use". `Cause` in cause.py
+documents the methods that word a reason for users.
+
 The details in `NoDevices.requests` and `NoDevices.stopped_at` are optional. They are filled in only
 if the caller asks for all the reasons why a node rejects the pod.
 """
@@ -39,6 +43,7 @@ class TooFewDevices(CompoundCause):
     The allocator tries many combinations of devices. This is where the most complete one failed.
     """
     pools: tuple[UnusablePool, ...] = ()
+    """The node's device pools that are empty, incomplete, invalid or ignored by the scheduler."""
 
     @property
     def lacking(self) -> list[RequestFindings]:
@@ -59,9 +64,11 @@ class TooFewDevices(CompoundCause):
 
         Nodes with matching devices sort first, then nodes with other devices, then nodes with none.
         """
-        short = self.lacking or self.requests
-        matching = any(request.matching_count for request in short)
-        return not matching, not any(request.groups for request in short), self.missing or 1
+        requests = self.lacking or self.requests
+        has_matching_devices = any(request.matching_count for request in requests)
+        has_any_devices = any(request.groups for request in requests)
+        # The node was rejected, so it counts as 1 short even if each request alone could be met.
+        return not has_matching_devices, not has_any_devices, self.missing or 1
 
     def _describe_kinds(self) -> str:
         """Describe the kinds of devices requested, such as "devices of class gpu.example.com"."""
@@ -78,16 +85,16 @@ class TooFewDevices(CompoundCause):
     def _has_several_requests(self) -> bool:
         return len(best_alternatives(self.requests)) > 1
 
-    def _describe_on(self, node: str) -> tuple[str, ...]:
+    def _describe_devices_on(self, node: str) -> tuple[str, ...]:
         """Describe the devices on a node, such as "n1 has 2 devices, all in use by prod/a".
 
         There are no clauses if no details were computed.
         """
         subject = f"on {node}" if self._has_several_requests else f"{node} has"
-        findings = self._findings()
+        findings = self._describe_devices_and_pools()
         return introduced(subject, findings) if findings else ()
 
-    def _findings(self) -> list[str]:
+    def _describe_devices_and_pools(self) -> list[str]:
         """Return clauses on the node's devices and on its unusable pools."""
         clauses: list[str] = []
         for request in self.lacking:
@@ -95,7 +102,7 @@ class TooFewDevices(CompoundCause):
                 clauses += introduced(f"{request.name} finds", request.describe_devices())
             elif request.groups:
                 clauses += request.describe_devices()
-        # A pool without devices says nothing if there are others.
+        # An empty pool is worth mentioning only if no devices were described above.
         pools = [pool for pool in self.pools if not (clauses and pool.empty)]
         if self.stopped_at is not None:
             conflict = "none that go together:"
@@ -108,7 +115,7 @@ class TooFewDevices(CompoundCause):
         return clauses
 
     def detail(self) -> str:
-        return "; ".join(self._findings())
+        return "; ".join(self._describe_devices_and_pools())
 
 
 class NoDevices(TooFewDevices):
@@ -119,7 +126,7 @@ class NoDevices(TooFewDevices):
     """Whether the scheduler's message blames an invalid device pool on the node."""
 
     def clauses(self) -> tuple[str, ...]:
-        on_node = self._describe_on("the node")
+        on_node = self._describe_devices_on("the node")
         if not on_node:
             return (f"the node has too few {self._describe_kinds()}",)
         return introduced(f"needs {self.describe_requests()}, but", on_node)
@@ -137,8 +144,10 @@ class SearchTooLong(TooFewDevices):
 
     def clauses(self) -> tuple[str, ...]:
         limit = format_count(self.limit_seconds, "second")
-        gives_up = f"the scheduler gives up its search for {self._describe_kinds()} after {limit}"
-        return gives_up, *self._describe_on(self.node)
+        return (
+            f"the scheduler gives up its search for {self._describe_kinds()} after {limit}",
+            *self._describe_devices_on(self.node),
+        )
 
     def subject(self) -> str:
         return f"search for {self._describe_kinds()} takes too long"
@@ -238,8 +247,8 @@ class PodLevelTooSmall(Cause):
     """
 
     def sentence(self) -> str:
-        whose = f"container {self.container}" if self.container else "the containers"
-        return f"the pod's {self.resource} {self.kind} does not cover {whose} and the devices"
+        containers = f"container {self.container}" if self.container else "the containers"
+        return f"the pod's {self.resource} {self.kind} does not cover {containers} and the devices"
 
     def subject(self) -> str:
         return f"pod-level {self.resource} {self.kind} too small"
@@ -353,14 +362,14 @@ class SelectorFailed(Cause):
     """The part of the CEL expression that refers to a missing device attribute or capacity."""
 
     def sentence(self) -> str:
-        whose = (
+        selector_owner = (
             f"DeviceClass {self.device_class}"
             if self.device_class
             else f"ResourceClaim {self.claim}"
         )
         fails = f"fails for device {self.device}" if self.device else "is not valid"
-        error = self.error.partition("\n")[0]  # the rest points at the place
-        return f"selector {self.selector + 1} of {whose} {fails}: {error}"
+        error = self.error.partition("\n")[0]  # further lines mark the position in the expression
+        return f"selector {self.selector + 1} of {selector_owner} {fails}: {error}"
 
     def subject(self) -> str:
         return "a device selector fails"
@@ -374,6 +383,7 @@ class PoolBlocksAll(DeviceClaimCause):
     driver: str
     pool: str
     invalid: bool
+    """True if the pool is invalid, False if it is incomplete."""
 
     def describe(self, claim: str) -> str:
         state = "invalid" if self.invalid else "incomplete"
@@ -404,8 +414,12 @@ class TooManyDevices(DeviceClaimCause):
 
     code = "too-many-devices"
     request: str
-    """Name of the request that takes the claim over the maximum number of devices."""
+    """The name of the request that takes the claim over the maximum number of devices.
+
+    Empty if only the claim's total is reported.
+    """
     adding: int
+    """The number of devices that `request` needs, or the claim's total if `request` is empty."""
     before: int
     """The number of devices needed by the requests that precede this one in the claim."""
     limit: int

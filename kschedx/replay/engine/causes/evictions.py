@@ -1,4 +1,9 @@
-"""Causes that stop a batch scheduler from evicting a running pod for a pending PodGroup."""
+"""Causes that stop a batch scheduler from evicting a running pod for a pending PodGroup.
+
+They answer the question "why does Volcano not preempt that pod for my job?". Each class is one
+reason. Its `code` identifies the reason in JSON output, and its `fixed_sentence` is the text for
+users, in which a placeholder such as {queue} stands for the field of that name.
+"""
 
 from kschedx.base.words import format_count
 from kschedx.replay.engine.causes.cause import Cause
@@ -10,6 +15,7 @@ class ActionNotConfigured(Cause):
     code = "action-not-configured"
     fixed_sentence = "action {action} is not in Volcano's configuration"
     action: str
+    """The name of the action, such as "preempt" or "reclaim"."""
 
 
 class NotPreemptable(Cause):

@@ -1,4 +1,9 @@
-"""Causes that only kube-scheduler 1.11 reports: node conditions, and the rules of its Policy."""
+"""Causes that only kube-scheduler 1.11 reports: node conditions, and the rules of its Policy.
+
+Each class is one reason why that old scheduler rejects a node for a pod. The Policy is its
+configuration file, which can add rules about node labels. `sentence` words a reason in full,
+`subject` is its short label in a table of nodes, and `detail` is shown below that label.
+"""
 
 from typing import Final
 
@@ -12,6 +17,7 @@ _COMPLAINTS: Final = {
     "DiskPressure": "is short of disk space",
     "PIDPressure": "is short of process IDs",
 }
+"""What to say about a node with a bad condition, by condition type."""
 
 
 class UnhealthyNode(Cause):
@@ -46,6 +52,7 @@ class LabelNotAsInPolicy(Cause):
     code = "label-not-as-in-policy"
     label: str
     required: bool
+    """True if the policy requires the label, False if it forbids the label."""
 
     def sentence(self) -> str:
         if self.required:

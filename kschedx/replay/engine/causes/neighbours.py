@@ -1,4 +1,9 @@
-"""Causes related to other pods: pod affinity, pod anti-affinity and topology spread."""
+"""Causes related to other pods: pod affinity, pod anti-affinity and topology spread.
+
+Each class is one reason why the plugin InterPodAffinity or PodTopologySpread rejects a node for a
+pod. `sentence` words the reason in full, and `subject` is its short label in a table of nodes. A
+cause sets `default_outcome` to UNSCHEDULABLE if evicting other pods could help.
+"""
 
 from typing import Any
 
@@ -12,9 +17,9 @@ class AffinityUnreadable(CompoundCause):
 
     code = "affinity-unreadable"
     complaint: str
-    """The validation error, as Kubernetes words it. Semicolons separate several."""
+    """The validation error, as Kubernetes words it. Several errors are separated by semicolons."""
     old_complaint: Hidden[str] = ""
-    """The same error in the words of the replayed release; empty if they do not differ."""
+    """The error as the replayed Kubernetes version words it; empty if that equals `complaint`."""
 
     def facts(self) -> dict[str, Any]:
         return {"complaint": self.complaint}
@@ -56,18 +61,19 @@ class NoPodToBeNear(Cause):
     """Whether a matching pod runs in another topology domain."""
 
     def sentence(self) -> str:
-        others = f" and all {self.terms} affinity terms" if self.terms > 1 else ""
+        all_terms = f" and all {self.terms} affinity terms" if self.terms > 1 else ""
         elsewhere = "" if self.elsewhere else ", nor in any other domain"
         return (
             f"no pod in {self.topology_key} {self.domain} matches {self.selector} in "
-            f"{self.where}{others}{elsewhere}"
+            f"{self.where}{all_terms}{elsewhere}"
         )
 
     def subject(self) -> str:
         return f"no pod matches its affinity by {self.topology_key}"
 
 
-def _and_more(pod: str, count: int) -> str:
+def _describe_pods(pod: str, count: int) -> str:
+    """Name one of `count` pods and count the rest, as in "pod/prod/web-0 and 2 more"."""
     return f"pod/{pod} and {count - 1} more" if count > 1 else f"pod/{pod}"
 
 
@@ -88,7 +94,7 @@ class PodToBeApartFrom(CompoundCause):
 
     def clauses(self) -> tuple[str, ...]:
         return (
-            f"{self.topology_key} {self.domain} has {_and_more(self.pod, self.count)}",
+            f"{self.topology_key} {self.domain} has {_describe_pods(self.pod, self.count)}",
             f"the pod's anti-affinity excludes {self.selector}",
         )
 
@@ -116,7 +122,7 @@ class RepelledByPod(Cause):
 
     def sentence(self) -> str:
         return (
-            f"{self.topology_key} {self.domain} has {_and_more(self.pod, self.count)}, "
+            f"{self.topology_key} {self.domain} has {_describe_pods(self.pod, self.count)}, "
             f"whose anti-affinity excludes {self.selector}"
         )
 
@@ -158,11 +164,12 @@ class SkewTooLarge(Cause):
     minimum: int
     """The lowest number of matching pods in any eligible topology domain (the global minimum)."""
     minimum_domain: str
+    """The topology domain that has the lowest number of matching pods."""
     max_skew: int
     domains: int
     """The number of topology domains that are eligible for the spread constraint."""
     min_domains: int
-    """With fewer eligible domains, the emptiest one is taken to have 0 matching pods."""
+    """The constraint's `minDomains`. With fewer eligible domains, the global minimum is 0."""
 
     @property
     def skew(self) -> int:

@@ -1,4 +1,8 @@
-"""Causes that keep a pod out of the scheduling queue."""
+"""Causes that keep a pod out of the scheduling queue.
+
+Such a pod stays Pending although the scheduler has never tried it on any node. Each class is one
+reason: `code` identifies the reason in JSON output, and `sentence` words it for users.
+"""
 
 from kschedx.base.words import inflect
 from kschedx.replay.engine.causes.cause import Cause
@@ -21,6 +25,7 @@ class SchedulerNotServed(Cause):
     code = "scheduler-not-served"
     scheduler_name: str
     served: tuple[str, ...]
+    """The names of the profiles that the scheduler does have."""
 
     def sentence(self) -> str:
         served = ", ".join(self.served)

@@ -1,4 +1,9 @@
-"""Causes that restrict the nodes on which a pod may run: node names, labels and taints."""
+"""Causes that restrict the nodes on which a pod may run: node names, labels and taints.
+
+Each class is one reason why the scheduler rejects a node for a pod, whatever else runs there.
+`sentence` words the reason in full, `subject` is its short label in a table of nodes, and `detail`
+is shown below that label. `Cause` in cause.py documents these methods.
+"""
 
 from collections.abc import Sequence
 from functools import lru_cache
@@ -85,22 +90,23 @@ class FailedRequirement(NamedTuple):
 
 
 @lru_cache(maxsize=1024)  # most nodes fail the same requirements
-def _requires(failed: tuple[FailedRequirement, ...]) -> str:
+def _describe_requirements(failed: tuple[FailedRequirement, ...]) -> str:
     if not failed:
         return "has no valid node affinity term"
     return f"requires {' and '.join(requirement.describe_requirement() for requirement in failed)}"
 
 
-def _node_has(failed: Sequence[FailedRequirement]) -> str:
+def _describe_node_labels(failed: Sequence[FailedRequirement]) -> str:
     labels = ", ".join(dict.fromkeys(requirement.actual_label() for requirement in failed))
     return f"node has {labels}" if labels else ""
 
 
-def _mismatch(failed: tuple[FailedRequirement, ...], alternatives: int) -> str:
+def _describe_mismatch(failed: tuple[FailedRequirement, ...], alternatives: int) -> str:
+    """Say what the pod requires and what the node has. `alternatives` is the number of terms."""
     if not failed:
-        return f"{_requires(failed)}, so no node can match"
+        return f"{_describe_requirements(failed)}, so no node can match"
     closest = f" (closest of {alternatives} terms)" if alternatives > 1 else ""
-    return f"{_requires(failed)}{closest}, {_node_has(failed)}"
+    return f"{_describe_requirements(failed)}{closest}, {_describe_node_labels(failed)}"
 
 
 class NodeAffinityMismatch(Cause):
@@ -117,13 +123,13 @@ class NodeAffinityMismatch(Cause):
     """The number of node affinity terms; a node has to match one of them."""
 
     def sentence(self) -> str:
-        return _mismatch(self.failed, self.alternatives)
+        return _describe_mismatch(self.failed, self.alternatives)
 
     def subject(self) -> str:
-        return _requires(self.failed)
+        return _describe_requirements(self.failed)
 
     def detail(self) -> str:
-        return _node_has(self.failed)
+        return _describe_node_labels(self.failed)
 
 
 class EnforcedAffinityMismatch(Cause):
@@ -131,16 +137,18 @@ class EnforcedAffinityMismatch(Cause):
 
     code = "enforced-affinity-mismatch"
     failed: tuple[FailedRequirement, ...]
+    """The requirements that the node does not meet, in the term that comes closest to matching."""
     alternatives: int = 0
+    """The number of terms in the addedAffinity; a node has to match one of them."""
 
     def sentence(self) -> str:
-        return f"the scheduler's addedAffinity {_mismatch(self.failed, self.alternatives)}"
+        return f"the scheduler's addedAffinity {_describe_mismatch(self.failed, self.alternatives)}"
 
     def subject(self) -> str:
-        return f"the scheduler's addedAffinity {_requires(self.failed)}"
+        return f"the scheduler's addedAffinity {_describe_requirements(self.failed)}"
 
     def detail(self) -> str:
-        return _node_has(self.failed)
+        return _describe_node_labels(self.failed)
 
 
 class AffinityTermsConflict(Cause):

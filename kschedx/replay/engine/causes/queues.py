@@ -1,4 +1,9 @@
-"""Causes that keep a PodGroup pending in a batch scheduler: queue limits and group sizes."""
+"""Causes that keep a PodGroup pending in a batch scheduler: queue limits and group sizes.
+
+Volcano schedules the pods of a PodGroup, also called a gang, all together or not at all, and within
+the limits of the group's queue. Each subclass of `Cause` is one reason why a group or its pod
+waits. Its text for users comes from `fixed_sentence`, `sentence` or `clauses`.
+"""
 
 from kschedx.base.record import Record
 from kschedx.base.words import format_count, inflect, join_names
@@ -17,27 +22,28 @@ class QueueShortage(Record):
     limit: int
 
     def format_amounts(self) -> tuple[str, str, str]:
+        """Return `asked`, `taken` and `limit` as text for users."""
         asked, taken, limit = format_amounts(self.resource, self.asked, self.taken, self.limit)
         return asked, taken, limit
 
 
 def _describe_shortages(
-    shortages: tuple[QueueShortage, ...], offer: str, who: str
+    shortages: tuple[QueueShortage, ...], limit_prefix: str, requester: str
 ) -> tuple[str, str]:
     """Describe shortages, as in "queue q may use 40 cpu and 38 are taken" and "the gang asks 8".
 
-    In this example, `offer` is "queue q may use" and `who` is "the gang".
+    In this example, `limit_prefix` is "queue q may use" and `requester` is "the gang".
     """
     limits = []
-    asks = []
+    requests = []
     for shortage in shortages:
         asked, taken, limit = shortage.format_amounts()
-        limits.append(f"{limit} {shortage.resource} and {taken} {_are(taken)} taken")
-        asks.append(asked if len(shortages) == 1 else f"{asked} {shortage.resource}")
-    return f"{offer} {', '.join(limits)}", f"{who} asks {' and '.join(asks)}"
+        limits.append(f"{limit} {shortage.resource} and {taken} {_is_or_are(taken)} taken")
+        requests.append(asked if len(shortages) == 1 else f"{asked} {shortage.resource}")
+    return f"{limit_prefix} {', '.join(limits)}", f"{requester} asks {' and '.join(requests)}"
 
 
-def _are(amount: str) -> str:
+def _is_or_are(amount: str) -> str:
     return "is" if amount == "1" else "are"
 
 
@@ -101,8 +107,11 @@ class ClusterOvercommitted(CompoundCause):
     def clauses(self) -> tuple[str, ...]:
         first = self.shortages[0]
         asked, taken, limit = first.format_amounts()
-        promised = f"{taken} of the {limit} {first.resource} that the cluster can promise"
-        return f"admitted groups ask for {promised}", f"the gang asks {asked}"
+        return (
+            f"admitted groups ask for {taken} of the {limit} {first.resource} "
+            "that the cluster can promise",
+            f"the gang asks {asked}",
+        )
 
 
 class BeyondDeserved(CompoundCause):

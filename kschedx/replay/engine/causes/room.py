@@ -1,4 +1,9 @@
-"""Causes related to node capacity: resources, pod count, host ports and volume attachments."""
+"""Causes related to node capacity: resources, pod count, host ports and volume attachments.
+
+Each class is one reason why a node has no room for a pod, such as "needs 4 cpu, 1 of 8 free". Most
+have the outcome UNSCHEDULABLE, which means that evicting other pods could help. `Cause` in cause.py
+documents the methods that word a reason for users.
+"""
 
 from collections.abc import Hashable
 from typing import Final
@@ -52,7 +57,7 @@ class InsufficientResource(Cause):
 
 
 def exceeds_node(cause: Cause) -> bool:
-    """Return whether the cause is a request for more of a resource than the node has in all."""
+    """Return whether the cause is a request for more than the node's whole allocatable amount."""
     return isinstance(cause, InsufficientResource) and cause.requested > cause.allocatable
 
 
@@ -98,9 +103,12 @@ class HostPortTaken(Cause):
     def sentence(self) -> str:
         if self.held_ip == self.host_ip:
             return f"needs {self.describe_port()}, which pod/{self.holder} uses"
-        needed = " on all addresses" if self.host_ip == EVERY_ADDRESS else ""
-        held = "all addresses" if self.held_ip == EVERY_ADDRESS else self.held_ip
-        return f"needs {self.describe_port()}{needed}, which pod/{self.holder} uses on {held}"
+        on_needed_address = " on all addresses" if self.host_ip == EVERY_ADDRESS else ""
+        held_address = "all addresses" if self.held_ip == EVERY_ADDRESS else self.held_ip
+        return (
+            f"needs {self.describe_port()}{on_needed_address}, "
+            f"which pod/{self.holder} uses on {held_address}"
+        )
 
     def subject(self) -> str:
         return f"{self.describe_port()} in use"
@@ -166,7 +174,7 @@ class VolumeLimitReached(Cause):
     attached: int
     """The number of the driver's volumes that are attached to the node."""
     lingering: int
-    """The number of volumes that are still attached to the node although no pod there uses them."""
+    """How many of the `attached` volumes are not used by any pod on the node."""
     adding: int
     """The number of additional volumes that must be attached to the node for this pod."""
     limit: int
@@ -222,4 +230,4 @@ class UncountableClaim(Cause):
 
 
 NO_DEVICES_CODE: Final = "no-devices"
-"""The code of `devices.NoDevices`, for those who need not load that module."""
+"""The code of `devices.NoDevices`, kept here so that its users need not import devices.py."""

@@ -1,28 +1,33 @@
-"""What a simulation can meet besides the scheduler's causes, with a clause for each.
+"""The texts for what can go wrong in a simulated rollout or drain, apart from scheduling.
 
-The simulator names the cause and its values. The clause is what reports publish for it.
+Each enum member is a template for one clause in a report, and `of` fills in its placeholders. For
+example, `Unknown.NOT_READ.of("PriorityClass", "high")` gives "PriorityClass high was not found". In
+the texts, "it" is the pod or workload that the report talks about. The texts are collected here so
+that the core of the simulator contains no wording for users.
 """
 
 import enum
 from typing import Final
 
 NOT_TRIED: Final = "not tried"
-"""Why a pod is Pending that no scheduler has rejected."""
+"""The reason given for a Pending pod that no scheduler has rejected."""
 
 
-class _Cause(enum.StrEnum):
+class _ClauseTemplate(enum.StrEnum):
     def of(self, *values: object) -> str:
-        """Return the clause with its values."""
+        """Return the text with `values` in place of its `{}` placeholders, in order."""
         return self.value.format(*values)
 
 
-class Unknown(_Cause):
-    """Why a simulation may differ from the cluster."""
+class Unknown(_ClauseTemplate):
+    """Why the result of a simulation is uncertain, and may differ from the real cluster."""
 
     NOT_READ = "{} {} was not found"
+    """The values are the kind and the name of the object."""
     OWNER_NOT_FOUND = "{} was not found"
     OWNER_NOT_SIMULATED = "{} is not simulated"
     MAY_RECREATE = "{} may recreate pod {}"
+    """The values are the operator and the pod."""
     KINDS_NOT_READ = "no {} objects were read"
     REPLICA_SETS_NOT_READ = "its ReplicaSets were not read"
     NOT_MODELLED = "{} is not modelled"
@@ -37,15 +42,17 @@ class Unknown(_Cause):
     )
     SCALE_UP = "it depends on whether {} adds a node"
     EMPTY_GROUP = "other waiting pods may get nodes of node group {}, which has none to go by"
+    """The node group has no node that could serve as a model for its new nodes."""
     NODES_IN_VAIN = (
         "the autoscaler adds node after node for it, and the scheduler takes none of them"
     )
 
 
-class CannotStart(_Cause):
+class CannotStart(_ClauseTemplate):
     """Why a pod does not start, although no scheduler rejects it."""
 
     NEEDS_NODE = "it needs a new node, and {}"
+    """In the three NEEDS_ texts, the last value says why the need cannot be met."""
     NEEDS_VOLUME = "it needs a volume, and {}"
     NEEDS_NETWORK = "it needs a network on {}, and {}"
     NO_NETWORK = "{} has no network plugin"
@@ -54,8 +61,8 @@ class CannotStart(_Cause):
     WEBHOOK_STOPPED = "admission webhook {} has no Ready pod by then"
 
 
-class Stopped(_Cause):
-    """Why something that repairs the cluster has stopped too."""
+class Stopped(_ClauseTemplate):
+    """Why a component that would repair the cluster, such as the autoscaler, has stopped too."""
 
     NO_CONTROL_PLANE = "no control-plane node is left"
     NO_MAJORITY = "only {} of the {} control-plane nodes would be left, and etcd needs a majority"
@@ -68,24 +75,27 @@ class Stopped(_Cause):
         "the node controller stops evicting, as {} of the {} nodes in zone {} are down"
     )
     NO_OWN_POD = "has no Ready pod itself by then"
+    """This text and the next one follow the name of the component."""
     UNHEALTHY_CLUSTER = "halts, as {} of {} nodes are not Ready"
 
 
-class KubeletRejects(_Cause):
+class KubeletRejects(_ClauseTemplate):
     """Why a kubelet does not admit a pod."""
 
     RESOURCE = "it requests {} of {}, {} of {} are in use"
+    """The values are the requested amount, the resource, the amount in use and the node's total."""
     PODS = "the node already has {} pods"
     NODE_AFFINITY = "its node affinity does not match the node"
     HOST_PORT = "its host port is in use"
     TAINT = "it does not tolerate a NoExecute taint"
 
 
-class Deleted(_Cause):
+class Deleted(_ClauseTemplate):
     """Why a pod is deleted by something other than its controller."""
 
     PREEMPTED = "preempted by {}"
     EVICTED_FOR = "{} for {}"
+    """The values are the scheduler's reason for the eviction, and the pod that gets the room."""
     BY_TAINT = "a taint of {} evicts it"
     WITH_OWNER = "its owner is deleted"
     OLD_AND_NOT_READY = "its revision is old and it is not Ready"

@@ -1,4 +1,8 @@
-"""Parsing of a KubeSchedulerConfiguration with its profiles, plugins and extenders.
+"""Parse a KubeSchedulerConfiguration with its profiles, plugins and extenders.
+
+Users pass this file if their scheduler does not run with the defaults. The entry point is
+`parse_configuration`. A parameter named `place` is the path of a value in the file, such as
+"profiles[0].plugins", for error messages.
 
 Upstream: kube-scheduler config/v1/types.go, types_pluginargs.go; component-base
 config/v1alpha1/types.go; api core/v1/types.go (v0.34.4 to v0.37.2).
@@ -24,14 +28,15 @@ from kschedx.replay.schedulers.shared.configuration import (
 
 API_VERSION: Final = "kubescheduler.config.k8s.io/v1"
 KIND: Final = "KubeSchedulerConfiguration"
-_EXPECTED: Final = f"expected a {KIND} of {API_VERSION}"
+_EXPECTED_HINT: Final = f"expected a {KIND} of {API_VERSION}"
 DEFAULT_SCHEDULER: Final = "default-scheduler"
 
 
 class PluginSet(Record):
-    """The plugins enabled and disabled at one extension point. A weight of 0 means not set."""
+    """The plugins that are enabled and disabled at one extension point."""
 
     enabled: tuple[tuple[str, int], ...] = ()
+    """Pairs of a plugin's name and its weight. A weight of 0 means that none is set."""
     disabled: tuple[str, ...] = ()
 
 
@@ -40,7 +45,9 @@ class ProfileSpec(Record):
 
     scheduler_name: str = DEFAULT_SCHEDULER
     points: Mapping[str, PluginSet] = field(default_factory=dict)
+    """The plugins by extension point, such as "filter" or "multiPoint"."""
     args: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
+    """The arguments from `pluginConfig`, by plugin name."""
     percentage_of_nodes_to_score: int | None = None
 
     def point(self, name: str) -> PluginSet:
@@ -52,6 +59,7 @@ class KubeBasedName(Record):
 
     name: str
     known: KubeBased
+    """What kschedx knows about the scheduler of this name."""
     runs: bool
     """Whether the snapshot contains evidence that this scheduler is running in the cluster."""
 
@@ -70,18 +78,22 @@ class KubeConfiguration(Record):
         arguments may refer to node labels.
         """
         texts = {profile.scheduler_name for profile in self.profiles}
-        return frozenset(texts.union(*(_texts(profile.args) for profile in self.profiles)))
+        for profile in self.profiles:
+            texts.update(_strings_in(profile.args))
+        return frozenset(texts)
 
 
-def _texts(value: Any) -> Iterator[str]:
+def _strings_in(value: Any) -> Iterator[str]:
+    """Yield all strings in a parsed value, at any depth, including the keys of mappings."""
     if isinstance(value, str):
         yield value
     elif isinstance(value, Mapping):
         for key, part in value.items():
-            yield from (*_texts(key), *_texts(part))
+            yield from _strings_in(key)
+            yield from _strings_in(part)
     elif isinstance(value, Sequence):
         for part in value:
-            yield from _texts(part)
+            yield from _strings_in(part)
 
 
 FieldSchema: TypeAlias = "Mapping[str, FieldSchema] | tuple[FieldSchema] | None"
@@ -92,68 +104,70 @@ schema of its items. None allows any value.
 """
 
 
-def _values(names: str) -> dict[str, FieldSchema]:
+def _plain_fields(names: str) -> dict[str, FieldSchema]:
+    """Return the schema of an object whose fields, separated by spaces, may have any value."""
     return dict.fromkeys(names.split())
 
 
-_PLUGIN: Final = (_values("name weight"),)
-_PLUGIN_SET: Final[FieldSchema] = {"enabled": _PLUGIN, "disabled": _PLUGIN}
-_POINTS: Final = (
+_PLUGIN_LIST: Final = (_plain_fields("name weight"),)
+_PLUGIN_SET: Final[FieldSchema] = {"enabled": _PLUGIN_LIST, "disabled": _PLUGIN_LIST}
+_EXTENSION_POINTS: Final = (
     "preEnqueue queueSort preFilter filter postFilter preScore score reserve permit preBind bind "
     "postBind multiPoint placementGenerate placementScore podGroupPostFilter"
 )
-_PLUGIN_CONFIG: Final = _values("name args")
-_EXTENDER: Final = _values(
+_PLUGIN_CONFIG: Final = _plain_fields("name args")
+_EXTENDER: Final = _plain_fields(
     "urlPrefix filterVerb preemptVerb prioritizeVerb weight bindVerb enableHTTPS httpTimeout "
     "nodeCacheCapable ignorable"
 ) | {
-    "tlsConfig": _values(
+    "tlsConfig": _plain_fields(
         "insecure serverName certFile keyFile caFile certData keyData caData",
     ),
-    "managedResources": (_values("name ignoredByScheduler"),),
+    "managedResources": (_plain_fields("name ignoredByScheduler"),),
 }
-_CONFIGURATION: Final = _values(
+_CONFIGURATION: Final = _plain_fields(
     "apiVersion kind parallelism enableProfiling enableContentionProfiling "
     "percentageOfNodesToScore podInitialBackoffSeconds podMaxBackoffSeconds delayCacheUntilActive"
 ) | {
-    "leaderElection": _values(
+    "leaderElection": _plain_fields(
         "leaderElect leaseDuration renewDeadline retryPeriod resourceLock resourceName "
         "resourceNamespace"
     ),
-    "clientConnection": _values("kubeconfig acceptContentTypes contentType qps burst"),
+    "clientConnection": _plain_fields("kubeconfig acceptContentTypes contentType qps burst"),
     "profiles": (
         {
             "schedulerName": None,
             "percentageOfNodesToScore": None,
-            "plugins": dict.fromkeys(_POINTS.split(), _PLUGIN_SET),
+            "plugins": dict.fromkeys(_EXTENSION_POINTS.split(), _PLUGIN_SET),
             "pluginConfig": (_PLUGIN_CONFIG,),
         },
     ),
     "extenders": (_EXTENDER,),
 }
 
-_EXPRESSIONS: Final = (_values("key operator values"),)
+_EXPRESSIONS: Final = (_plain_fields("key operator values"),)
 _TERM: Final[FieldSchema] = {"matchExpressions": _EXPRESSIONS, "matchFields": _EXPRESSIONS}
 _NODE_AFFINITY: Final[FieldSchema] = {
     "requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": (_TERM,)},
     "preferredDuringSchedulingIgnoredDuringExecution": ({"weight": None, "preference": _TERM},),
 }
-_SPREAD_CONSTRAINT: Final = _values(
+_SPREAD_CONSTRAINT: Final = _plain_fields(
     "maxSkew topologyKey whenUnsatisfiable minDomains nodeAffinityPolicy nodeTaintsPolicy "
     "matchLabelKeys"
 ) | {"labelSelector": {"matchLabels": None, "matchExpressions": _EXPRESSIONS}}
-_RESOURCES: Final = (_values("name weight"),)
-_UTILIZATION: Final = (_values("utilization score"),)
-_OBJECT: Final = _values("apiVersion kind")
-_ARGS: Final[Mapping[str, FieldSchema]] = {
-    "DefaultPreemption": _OBJECT | _values("minCandidateNodesPercentage minCandidateNodesAbsolute"),
-    "DynamicResources": _OBJECT | _values("filterTimeout bindingTimeout"),
-    "InterPodAffinity": _OBJECT
-    | _values("hardPodAffinityWeight ignorePreferredTermsOfExistingPods"),
-    "NodeAffinity": _OBJECT | {"addedAffinity": _NODE_AFFINITY},
-    "NodeResourcesBalancedAllocation": _OBJECT | {"resources": _RESOURCES},
-    "NodeResourcesFit": _OBJECT
-    | _values("ignoredResources ignoredResourceGroups")
+_RESOURCES: Final = (_plain_fields("name weight"),)
+_UTILIZATION: Final = (_plain_fields("utilization score"),)
+_TYPE_META: Final = _plain_fields("apiVersion kind")
+_PLUGIN_ARGS: Final[Mapping[str, FieldSchema]] = {
+    "DefaultPreemption": _TYPE_META
+    | _plain_fields("minCandidateNodesPercentage minCandidateNodesAbsolute"),
+    "DynamicResources": _TYPE_META | _plain_fields("filterTimeout bindingTimeout"),
+    "InterPodAffinity": _TYPE_META
+    | _plain_fields("hardPodAffinityWeight ignorePreferredTermsOfExistingPods"),
+    "NodeAffinity": _TYPE_META | {"addedAffinity": _NODE_AFFINITY},
+    "NodeResourcesBalancedAllocation": _TYPE_META | {"resources": _RESOURCES},
+    "NodeResourcesFit": _TYPE_META
+    | _plain_fields("ignoredResources ignoredResourceGroups")
     | {
         "scoringStrategy": {
             "type": None,
@@ -161,9 +175,9 @@ _ARGS: Final[Mapping[str, FieldSchema]] = {
             "requestedToCapacityRatio": {"shape": _UTILIZATION},
         }
     },
-    "PodTopologySpread": _OBJECT
+    "PodTopologySpread": _TYPE_META
     | {"defaultConstraints": (_SPREAD_CONSTRAINT,), "defaultingType": None},
-    "VolumeBinding": _OBJECT | {"bindTimeoutSeconds": None, "shape": _UTILIZATION},
+    "VolumeBinding": _TYPE_META | {"bindTimeoutSeconds": None, "shape": _UTILIZATION},
 }
 """The schema of the arguments of each known plugin.
 
@@ -173,25 +187,29 @@ For a plugin that is not listed here, upstream accepts any arguments.
 
 def unknown_fields(configuration: Mapping[str, Any]) -> Iterator[tuple[str, Sequence[str]]]:
     """Yield the path of each unknown field in order, with the similar valid names."""
-    return _unknown(configuration, _CONFIGURATION, "")
+    return _find_unknown_fields(configuration, _CONFIGURATION, "")
 
 
-def _unknown(value: object, shape: FieldSchema, place: str) -> Iterator[tuple[str, Sequence[str]]]:
-    if isinstance(shape, tuple) and isinstance(value, list):
+def _find_unknown_fields(
+    value: object, schema: FieldSchema, place: str
+) -> Iterator[tuple[str, Sequence[str]]]:
+    """Yield the unknown fields in and below `value`, each with the similar valid names."""
+    if isinstance(schema, tuple) and isinstance(value, list):
         for index, entry in enumerate(value):
-            yield from _unknown(entry, shape[0], f"{place}[{index}]")
-    elif isinstance(shape, Mapping) and isinstance(value, Mapping):
-        if shape is _PLUGIN_CONFIG:
-            shape = shape | {"args": _ARGS.get(value.get("name", ""))}
-        for name, inside in value.items():
+            yield from _find_unknown_fields(entry, schema[0], f"{place}[{index}]")
+    elif isinstance(schema, Mapping) and isinstance(value, Mapping):
+        if schema is _PLUGIN_CONFIG:
+            # The fields that `args` may have depend on the plugin.
+            schema = schema | {"args": _PLUGIN_ARGS.get(value.get("name", ""))}
+        for name, field_value in value.items():
             path = f"{place}.{name}" if place else name
-            if name in shape:
-                yield from _unknown(inside, shape[name], path)
+            if name in schema:
+                yield from _find_unknown_fields(field_value, schema[name], path)
             else:
-                yield path, closest_names(name, shape)
+                yield path, closest_names(name, schema)
 
 
-def _integer(value: object, place: str) -> int | None:
+def _as_integer(value: object, place: str) -> int | None:
     if value is None:
         return None
     if isinstance(value, bool) or not isinstance(value, int):
@@ -199,11 +217,11 @@ def _integer(value: object, place: str) -> int | None:
     return value
 
 
-def _plugin_set(value: object, place: str) -> PluginSet:
+def _parse_plugin_set(value: object, place: str) -> PluginSet:
     item = as_mapping(value, place)
     enabled = []
     for plugin, where in mappings_in(item.get("enabled"), f"{place}.enabled"):
-        weight = _integer(plugin.get("weight"), f"{where}.weight") or 0
+        weight = _as_integer(plugin.get("weight"), f"{where}.weight") or 0
         enabled.append((as_name(plugin.get("name"), where), weight))
     where = f"{place}.disabled"
     disabled = (
@@ -212,9 +230,12 @@ def _plugin_set(value: object, place: str) -> PluginSet:
     return PluginSet(tuple(enabled), tuple(disabled))
 
 
-def _profile(item: Mapping[str, Any], place: str, percentage: int | None) -> ProfileSpec:
+def _parse_profile(
+    item: Mapping[str, Any], place: str, default_percentage: int | None
+) -> ProfileSpec:
+    """Parse one profile. `default_percentage` is the top-level `percentageOfNodesToScore`."""
     points = {
-        point: _plugin_set(plugins, f"{place}.plugins.{point}")
+        point: _parse_plugin_set(plugins, f"{place}.plugins.{point}")
         for point, plugins in as_mapping(item.get("plugins"), f"{place}.plugins").items()
     }
     args: dict[str, Mapping[str, Any]] = {}
@@ -223,16 +244,18 @@ def _profile(item: Mapping[str, Any], place: str, percentage: int | None) -> Pro
         if name in args:
             raise ConfigurationError(f"{where}: plugin {name} is configured twice")
         args[name] = as_mapping(plugin.get("args"), f"{where}.args")
-    of_profile = _integer(item.get("percentageOfNodesToScore"), f"{place}.percentageOfNodesToScore")
+    percentage = _as_integer(
+        item.get("percentageOfNodesToScore"), f"{place}.percentageOfNodesToScore"
+    )
     return ProfileSpec(
         scheduler_name=item.get("schedulerName") or DEFAULT_SCHEDULER,
         points=points,
         args=args,
-        percentage_of_nodes_to_score=percentage if of_profile is None else of_profile,
+        percentage_of_nodes_to_score=default_percentage if percentage is None else percentage,
     )
 
 
-def _extender(item: Mapping[str, Any], place: str) -> Extender:
+def _parse_extender(item: Mapping[str, Any], place: str) -> Extender:
     ignored = tuple(
         as_name(resource.get("name"), where)
         for resource, where in mappings_in(
@@ -257,12 +280,12 @@ def parse_configuration(
     Raises KschedxError for an invalid value or an unknown field. The error says where it is.
     """
     try:
-        return _configuration(value)
+        return _parse_top_level(value)
     except ConfigurationError as error:
-        raise error.in_file(source, _EXPECTED) from error
+        raise error.in_file(source, _EXPECTED_HINT) from error
 
 
-def _configuration(value: object) -> KubeConfiguration:
+def _parse_top_level(value: object) -> KubeConfiguration:
     item = as_mapping(value, "top level")
     if item.get("kind") == "Policy":
         raise ConfigurationError(
@@ -274,15 +297,15 @@ def _configuration(value: object) -> KubeConfiguration:
             f"top level: found {item.get('kind')!r} of {item.get('apiVersion')!r}"
         )
     _reject_unknown_fields(item)
-    percentage = _integer(item.get("percentageOfNodesToScore"), "percentageOfNodesToScore")
+    percentage = _as_integer(item.get("percentageOfNodesToScore"), "percentageOfNodesToScore")
     entries = mappings_in(item.get("profiles"), "profiles")
-    profiles = tuple(_profile(entry, place, percentage) for entry, place in entries)
+    profiles = tuple(_parse_profile(entry, place, percentage) for entry, place in entries)
     names = [profile.scheduler_name for profile in profiles]
     for name in names:
         if names.count(name) > 1:
             raise ConfigurationError(f"profiles: schedulerName {name!r} is used twice")
     entries = mappings_in(item.get("extenders"), "extenders")
-    extenders = tuple(_extender(entry, place) for entry, place in entries)
+    extenders = tuple(_parse_extender(entry, place) for entry, place in entries)
     default = (ProfileSpec(percentage_of_nodes_to_score=percentage),)
     return KubeConfiguration(profiles or default, extenders)
 
@@ -292,6 +315,8 @@ def _reject_unknown_fields(item: Mapping[str, Any]) -> None:
     unknown = list(unknown_fields(item))
     if unknown:
         paths = ", ".join(path for path, _ in unknown)
-        what = inflect(len(unknown), "unknown field", "unknown fields")
-        near = ", ".join(name for _, names in unknown for name in names)
-        raise ConfigurationError(f"{paths}: {what}", f"near names: {near}" if near else "")
+        problem = inflect(len(unknown), "unknown field", "unknown fields")
+        similar_names = ", ".join(name for _, names in unknown for name in names)
+        raise ConfigurationError(
+            f"{paths}: {problem}", f"near names: {similar_names}" if similar_names else ""
+        )

@@ -1,4 +1,8 @@
-"""CSI migration of in-tree volumes: their CSI driver, volume handle and node affinity.
+"""Translate in-tree volumes, such as `awsElasticBlockStore`, to the CSI volumes that replace them.
+
+The scheduler treats such a volume as a volume of the corresponding CSI driver. That decides
+towards which attachment limit the volume counts, and by which node label its zone is matched. This
+module finds the volume's driver, its CSI volume handle and its translated node affinity.
 
 Upstream: csi-translation-lib translate.go, plugins/*.go (v0.35.4); which plugins count as
 migrated: plugins/nodevolumelimits/utils.go, plugins/volumebinding/binder.go (v1.35.4).
@@ -9,7 +13,7 @@ from collections.abc import Mapping
 from typing import Final
 
 from kschedx.base.lazy_regex import lazy_compile
-from kschedx.base.record import Record
+from kschedx.base.record import Record, replace
 from kschedx.model.api.pod import Volume
 from kschedx.model.api.release import Release
 from kschedx.model.api.selectors import IN, NodeSelectorRequirement, NodeSelectorTerm
@@ -19,6 +23,7 @@ from kschedx.model.cluster.placement import BETA_REGION, BETA_ZONE, REGION, ZONE
 MIGRATED_PLUGINS: Final = "storage.alpha.kubernetes.io/migrated-plugins"
 """The CSINode annotation that lists the in-tree plugins migrated on the node."""
 _UNSPECIFIED: Final = "UNSPECIFIED"
+"""What upstream puts into the handle of a GCE disk for an unknown project or zone."""
 _EBS_VOLUME: Final = lazy_compile(r"vol-[^/]*")
 
 
@@ -98,6 +103,7 @@ def _ebs_handle(volume_id: str) -> str:
     prefix = "aws://"
     if not volume_id.startswith(prefix):
         return volume_id
+    # Upstream parses the ID as a URL and takes its path, without the host, query and fragment.
     location = volume_id.removeprefix(prefix).partition("#")[0].partition("?")[0]
     name = location.partition("/")[2].strip("/")
     if _EBS_VOLUME.fullmatch(name) is None:
@@ -123,6 +129,7 @@ def _gce_region(zones: list[str]) -> str:
             )
         regions.add("-".join(parts[:2]))
     if len(regions) != 1:
+        # Upstream's message prints a Go map with empty values.
         listed = " ".join(f"{region}:{{}}" for region in sorted(regions))
         raise TranslationError(
             "failed to get region from zones: multiple or no regions gotten from zones, "
@@ -132,6 +139,7 @@ def _gce_region(zones: list[str]) -> str:
 
 
 def _gce_handle(disk: str, zone_label: str) -> str:
+    """Return the CSI handle of a GCE disk. A label with several zones means a regional disk."""
     zones = zone_label.split(ZONE_SEPARATOR)
     if len(zones) > 1:
         return f"projects/{_UNSPECIFIED}/regions/{_gce_region(zones)}/disks/{disk}"
@@ -156,27 +164,31 @@ def handle_of(source: PersistentVolumeSpec | Volume, labels: Mapping[str, str]) 
         return _gce_handle(source.gce_persistent_disk.pd_name, zone)
     if source.azure_disk is not None:
         return _azure_handle(source.azure_disk.disk_uri, source.azure_disk.kind)
-    other = source.cinder or source.portworx_volume
-    return other.volume_id if other is not None else ""
+    disk = source.cinder or source.portworx_volume
+    return disk.volume_id if disk is not None else ""
 
 
 def _rename_key(
     terms: tuple[NodeSelectorTerm, ...], old: str, new: str
 ) -> tuple[NodeSelectorTerm, ...]:
-    return tuple(
-        NodeSelectorTerm(
-            tuple(
-                NodeSelectorRequirement(new, e.operator, e.values) if e.key == old else e
-                for e in term.match_expressions
-            ),
-            term.match_fields,
+    """Return the terms with the label key `old` replaced by `new` in all `matchExpressions`."""
+    renamed_terms = []
+    for term in terms:
+        expressions = tuple(
+            replace(expression, key=new) if expression.key == old else expression
+            for expression in term.match_expressions
         )
-        for term in terms
-    )
+        renamed_terms.append(NodeSelectorTerm(expressions, term.match_fields))
+    return tuple(renamed_terms)
 
 
 def _has_values(terms: tuple[NodeSelectorTerm, ...], key: str) -> bool:
-    return any(e.key == key and e.values for term in terms for e in term.match_expressions)
+    """Return whether any term has an expression that lists values for the label `key`."""
+    return any(
+        expression.key == key and expression.values
+        for term in terms
+        for expression in term.match_expressions
+    )
 
 
 def _zone_key(volume: PersistentVolume, terms: tuple[NodeSelectorTerm, ...]) -> str:
@@ -185,10 +197,10 @@ def _zone_key(volume: PersistentVolume, terms: tuple[NodeSelectorTerm, ...]) -> 
     This is either the current label key or its deprecated beta form. The volume's node affinity is
     checked first, then its labels. Upstream: getTopologyLabel.
     """
-    keys = {e.key for term in terms for e in term.match_expressions}
-    for used in (keys, volume.labels):
+    keys = {expression.key for term in terms for expression in term.match_expressions}
+    for used_keys in (keys, volume.labels):
         for key in (ZONE, BETA_ZONE):
-            if key in used:
+            if key in used_keys:
                 return key
     return ZONE
 
@@ -210,14 +222,18 @@ def driver_affinity(
     if _has_values(terms, zone_key):
         terms = _rename_key(terms, zone_key, plugin.topology_key)
     else:
+        # The affinity names no zones, so the zones in the volume's label are added to every term.
         label = volume.labels.get(zone_key, "")
         zones = sorted({zone.strip() for zone in label.split(ZONE_SEPARATOR)} - {""})
         if zones:
-            extra = NodeSelectorRequirement(plugin.topology_key, IN, tuple(zones))
+            in_zones = NodeSelectorRequirement(plugin.topology_key, IN, tuple(zones))
             terms = tuple(
-                NodeSelectorTerm((*term.match_expressions, extra), term.match_fields)
+                NodeSelectorTerm((*term.match_expressions, in_zones), term.match_fields)
                 for term in terms or (NodeSelectorTerm(),)
             )
+    # Along with the beta zone label, upstream also replaces the beta region label.
     if zone_key == BETA_ZONE and _has_values(terms, BETA_REGION):
         terms = _rename_key(terms, BETA_REGION, REGION)
-    return terms if terms or required is not None else None
+    if not terms and required is None:
+        return None
+    return terms

@@ -1,5 +1,10 @@
 """The scheduling cycle of kube-scheduler for a single pod.
 
+This answers "where would the scheduler put this pod, or why does it fit nowhere?". The cycle runs
+the PreFilter and Filter plugins, and then scores the nodes that fit. If none fits, it tries
+preemption in "dry runs", which evict nothing. The result is an `Attempt`, with each node's reasons
+and the message that the real scheduler would write. `Scheduler` documents the public methods.
+
 Upstream: pkg/scheduler/schedule_one.go (v1.35.4), schedulePod, findNodesThatFitPod.
 Differences: all nodes are checked; if several nodes have the best score, all are reported.
 """
@@ -52,7 +57,8 @@ if TYPE_CHECKING:
 
 
 _DEVICES_GATE: Final = "DynamicResourceAllocation"
-_GATED_CLAIMS: Final = f"{DYNAMIC_RESOURCES} (needs --feature-gate {_DEVICES_GATE}=true)"
+_GATED_DEVICES_PLUGIN: Final = f"{DYNAMIC_RESOURCES} (needs --feature-gate {_DEVICES_GATE}=true)"
+"""How DynamicResources is listed among the unmodelled plugins while its feature gate is off."""
 
 
 class KubeScheduler(PodByPodScheduler):
@@ -78,10 +84,12 @@ class KubeScheduler(PodByPodScheduler):
         self.name = f"kube-scheduler {release.version}"
         if release.instead_of:
             self.name += f" in place of {release.instead_of} (an untested version)"
-            rules = f"and is replayed with the rules of {release.version}"
-            self.doubts = (f"Kubernetes {release.instead_of} is an untested version, {rules}",)
+            self.doubts = (
+                f"Kubernetes {release.instead_of} is an untested version, "
+                f"and is replayed with the rules of {release.version}",
+            )
         elif release.enabled(_DEVICES_GATE) and not release.since(34):
-            # Its alpha and beta forms are replayed with the rules of 1.34.
+            # The alpha and beta forms of this feature are replayed with the rules of 1.34.
             self.name += " (untested with device claims)"
         self.accounting = Accounting.of(release)
         profiles = {
@@ -91,7 +99,8 @@ class KubeScheduler(PodByPodScheduler):
         for other in other_names:
             profiles.setdefault(other.name, assumed_profile(other, release))
         self.profiles: Mapping[str, Profile] = profiles
-        self.scheduler_names = tuple(sorted(self.profiles, key=lambda n: n != DEFAULT_SCHEDULER))
+        # The default scheduler's name comes first. The others keep their order.
+        self.scheduler_names = tuple(sorted(profiles, key=lambda name: name != DEFAULT_SCHEDULER))
         self.configured_texts = configuration.texts
 
     def profile_for(self, pod: PodView) -> Profile | None:
@@ -115,27 +124,33 @@ class KubeScheduler(PodByPodScheduler):
     def not_modelled(self, pod: PodView) -> tuple[str, ...]:
         profile = self.profile_for(pod)
         plugins = () if profile is None else profile.not_modelled_in_simulation
-        return (*plugins, *self._unseen_plugins(pod))
+        return (*plugins, *self._plugins_probably_enabled(pod))
 
-    def _unseen_plugins(self, pod: PodView) -> tuple[str, ...]:
-        """Return DynamicResources if it is off only by default, and the pod has device claims.
+    def _plugins_probably_enabled(self, pod: PodView) -> tuple[str, ...]:
+        """Return the plugins that the replay leaves out, although the cluster probably runs them.
 
-        The API server drops such claims unless the gate is on, so the cluster probably sets it.
+        That is DynamicResources if the pod has device claims, and the feature gate is off only by
+        default. The API server drops such claims unless the gate is on, so the cluster probably
+        sets the gate.
         """
-        is_known = _DEVICES_GATE in self.release.overrides or self.release.enabled(_DEVICES_GATE)
-        return () if is_known or not pod.pod.spec.resource_claims else (_GATED_CLAIMS,)
+        release = self.release
+        is_gate_known = _DEVICES_GATE in release.overrides or release.enabled(_DEVICES_GATE)
+        if is_gate_known or not pod.pod.spec.resource_claims:
+            return ()
+        return (_GATED_DEVICES_PLUGIN,)
 
     def equivalence_key(self, pod: PodView) -> str:
         profile = self.profile_for(pod)
         metadata = pod.pod.metadata
         labels = sorted(pod.labels.items())
         annotations = sorted(metadata.annotations.items())
-        common = repr((pod.namespace, labels, annotations, metadata.controller))
-        common += spec_text(pod.pod.spec)
+        shared_key = repr((pod.namespace, labels, annotations, metadata.controller))
+        shared_key += spec_text(pod.pod.spec)
         nominated = pod.pod.status.nominated_node_name
+        # In these cases, the pod's result may differ from that of its replicas.
         if nominated or pod.terminating or profile is None or profile.reads(pod) is Reads.NAME:
-            return repr((pod.name, metadata.uid, nominated, pod.terminating)) + common
-        return common
+            return repr((pod.name, metadata.uid, nominated, pod.terminating)) + shared_key
+        return shared_key
 
     def decisions(self) -> DecisionCache:
         return DecisionCache(self, self.rules, self.profiles)
@@ -158,7 +173,9 @@ class KubeScheduler(PodByPodScheduler):
 
     def reads_beyond_node(self, pod: PodView, cluster: ClusterView) -> bool:
         profile = self.profile_for(pod)
-        return profile is None or any(p.reads_beyond_node(pod, cluster) for p in profile.filter)
+        if profile is None:
+            return True
+        return any(plugin.reads_beyond_node(pod, cluster) for plugin in profile.filter)
 
     def device_claims(
         self, pod: PodView, cluster: ClusterView, node: str
@@ -171,8 +188,10 @@ class KubeScheduler(PodByPodScheduler):
             if rules.devices is None:
                 return ()
             rules.trace(view, every=False)
-        except CycleError:  # after a preemption, whose dry run did not get as far as the error
+        except CycleError:
+            # This can happen after a preemption, whose dry run did not get as far as the error.
             return ()
+        # Imported here for a fast start, since few clusters use device claims.
         from kschedx.replay.schedulers.kube.devices.binding import claims_once_bound
 
         return claims_once_bound(pod.pod, rules.devices, view)
@@ -189,30 +208,36 @@ class KubeScheduler(PodByPodScheduler):
         dry_runs: bool,
         all_nodes: bool = True,
     ) -> Attempt:
+        """Try to schedule a pod, and record in the attempt if it is held or the cycle fails.
+
+        `every_rule` asks for all rejections on each node, not only the first. `dry_runs` asks for
+        preemption if no node fits. Without `all_nodes`, nodes that surely reject the pod are left
+        out of the attempt, which is faster.
+        """
         attempt = Attempt(pod, self.name, self.retry, node_count=len(cluster.nodes))
         held = self.hold_verdict(pod, cluster)
         if held is not None:
             text = ", ".join(texts_of(held, self.release))
             return replace(attempt, held=held, message=text)
         profile = self.profiles[pod.pod.spec.scheduler_name]
-        unseen = self._unseen_plugins(pod)
-        if profile.unknown or unseen:
+        left_out_plugins = self._plugins_probably_enabled(pod)
+        if profile.unknown or left_out_plugins:
             attempt = replace(
                 attempt,
-                not_modelled=(*profile.not_modelled, *unseen),
-                may_reject=(*profile.may_refuse, *unseen),
+                not_modelled=(*profile.not_modelled, *left_out_plugins),
+                may_reject=(*profile.may_refuse, *left_out_plugins),
             )
         if not cluster.nodes:
             return replace(attempt, message=NO_NODES)
         try:
-            return self._cycle(
+            return self._run_cycle(
                 attempt, cluster, every_rule=every_rule, dry_runs=dry_runs, all_nodes=all_nodes
             )
         except CycleError as error:
             text = str(error)
             return replace(attempt, error=text, message=text, error_cause=error.cause)
 
-    def _cycle(
+    def _run_cycle(
         self,
         attempt: Attempt,
         cluster: ClusterView,
@@ -221,6 +246,10 @@ class KubeScheduler(PodByPodScheduler):
         dry_runs: bool,
         all_nodes: bool,
     ) -> Attempt:
+        """Filter, and then score or preempt. Return `attempt` with the results filled in.
+
+        The options are those of `_try`. Raises CycleError if a plugin fails.
+        """
         pod = attempt.pod
         filters = self.rules(pod, cluster)
         attempt = replace(
@@ -230,8 +259,10 @@ class KubeScheduler(PodByPodScheduler):
             narrowed_by=filters.narrowed_by,
         )
         if attempt.prefilter is not None:
-            hopeless = with_unhelpful_nodes(preempt(filters, cluster, {}), cluster)
-            return self._finish_unschedulable(attempt, filters, hopeless)
+            # Preemption is tried on no node here, but the scheduler's message still reports on it.
+            futile_preemption = with_unhelpful_nodes(preempt(filters, cluster, {}), cluster)
+            return self._finish_unschedulable(attempt, filters, futile_preemption)
+
         # The nominated node is tried first, even if PreFilters exclude it.
         nominated = cluster.nodes.get(pod.pod.status.nominated_node_name)
         if (
@@ -240,6 +271,7 @@ class KubeScheduler(PodByPodScheduler):
         ):
             attempt = replace(attempt, winners=(nominated.name,), by_nomination=True)
             return self._with_other_nodes(attempt, filters, cluster, every_rule=every_rule)
+
         if all_nodes:
             traces = filters.traces(cluster, every=every_rule)
         else:
@@ -249,7 +281,11 @@ class KubeScheduler(PodByPodScheduler):
         if attempt.feasible:
             return self._score(attempt, filters.profile, cluster)
         if attempt.outcome is FilterResult.NOT_CHECKED:
-            return attempt
+            return (
+                attempt  # the pod may fit after all, so neither preemption nor a message is known
+            )
+
+        # No node fits. Preemption can help only where the outcome is UNSCHEDULABLE.
         narrowed_by = attempt.narrowed_by
         outcomes = dict.fromkeys(
             traces.with_outcome(FilterResult.UNSCHEDULABLE), FilterResult.UNSCHEDULABLE
@@ -257,18 +293,19 @@ class KubeScheduler(PodByPodScheduler):
         if nominated_trace is not None:
             traces = Traces.of({nominated_trace.node: nominated_trace, **traces})
             outcomes = {nominated_trace.node: nominated_trace.outcome, **outcomes}
-            # The message lists its first rejection among the plugins that narrow the nodes down.
+            # The scheduler's message names the plugin that rejects the nominated node together with
+            # the PreFilter plugins that have excluded nodes.
             if nominated_trace.first is not None:
                 narrowed_by = tuple(sorted({*narrowed_by, nominated_trace.first.plugin}))
-        result: Preemption | None = None
+        preemption: Preemption | None = None
         if dry_runs:
-            result = preempt(filters, cluster, outcomes)
-            result = with_unhelpful_nodes(result, cluster) if all_nodes else result
+            preemption = preempt(filters, cluster, outcomes)
+            preemption = with_unhelpful_nodes(preemption, cluster) if all_nodes else preemption
             if filters.devices is not None:
-                given_back = filters.devices.claims_to_free(pod, traces.values())
-                result = replace(result, claims_to_deallocate=given_back)
-        per_node = _texts(traces, self.release)
-        return self._finish_unschedulable(attempt, filters, result, per_node, narrowed_by)
+                claims = filters.devices.claims_to_free(pod, traces.values())
+                preemption = replace(preemption, claims_to_deallocate=claims)
+        per_node = _reasons_per_node(traces, self.release)
+        return self._finish_unschedulable(attempt, filters, preemption, per_node, narrowed_by)
 
     def _with_other_nodes(
         self, attempt: Attempt, filters: Filters, cluster: ClusterView, *, every_rule: bool
@@ -293,51 +330,61 @@ class KubeScheduler(PodByPodScheduler):
         feasible = attempt.feasible
         sought = nodes_sought(len(attempt.traces), profile.percentage_of_nodes_to_score)
         if sought < len(feasible):
+            # The real scheduler would stop at this many nodes that fit, and score only those.
             attempt = replace(
                 attempt, nodes_to_find=sought, nodes_to_find_setting="percentageOfNodesToScore"
             )
         weights = tuple((plugin.name, weight) for plugin, weight in profile.score)
         attempt = replace(attempt, weights=weights)
         nodes = [cluster.nodes[name] for name in feasible]
-        if len(nodes) < 2:
+        if len(nodes) < 2:  # the scheduler does not score a single node
             return replace(attempt, winners=attempt.winners or feasible)
         scores = score_nodes(profile, attempt.pod, cluster, nodes)
-        top = top_scorers(scores) if profile.scores_known else tuple(sorted(scores))
-        return replace(attempt, scores=scores, winners=attempt.winners or top)
+        # With an unmodelled score plugin, any of the nodes may win.
+        best_nodes = top_scorers(scores) if profile.scores_known else tuple(sorted(scores))
+        return replace(attempt, scores=scores, winners=attempt.winners or best_nodes)
 
     def _finish_unschedulable(
         self,
         attempt: Attempt,
         filters: Filters,
-        result: Preemption | None,
+        preemption: Preemption | None,
         per_node: Iterable[Sequence[str]] = (),
         narrowed_by: tuple[str, ...] = (),
     ) -> Attempt:
-        """Add the scheduler's message and the preemption result for a pod that fits no node."""
-        if result is not None:
-            result = replace(
-                result, message=post_filter_message(filters, result, attempt.node_count)
+        """Add the scheduler's message and the preemption result for a pod that fits no node.
+
+        `per_node` has the reasons of each node that was checked. `narrowed_by` has the plugins to
+        name for the nodes that PreFilter has excluded.
+        """
+        if preemption is not None:
+            preemption = replace(
+                preemption, message=post_filter_message(filters, preemption, attempt.node_count)
             )
-            if result.failures:
-                attempt = replace(attempt, error=result.error, error_cause=result.failures[0].cause)
+            if preemption.failures:
+                attempt = replace(
+                    attempt, error=preemption.error, error_cause=preemption.failures[0].cause
+                )
         rejection = attempt.prefilter
-        # Until 1.31 nodes outside the narrowed set are not mentioned.
-        mentioned = attempt.narrowed_to is not None and self.release.since(32)
-        absent = text_of(NodesNotSatisfying(narrowed_by), self.release)
+        # Before 1.32, the message does not mention the nodes that PreFilter has excluded.
+        mentions_excluded_nodes = attempt.narrowed_to is not None and self.release.since(32)
+        excluded_reason = text_of(NodesNotSatisfying(narrowed_by), self.release)
         message = fit_error(
             attempt.node_count,
             prefilter=", ".join(texts_of(rejection, self.release)) if rejection is not None else "",
             per_node=per_node,
-            absent=[absent] if mentioned else [],
-            tail=result.message if result is not None else "",
+            absent=[excluded_reason] if mentions_excluded_nodes else [],
+            tail=preemption.message if preemption is not None else "",
         )
-        return replace(attempt, message=message, preemption=result)
+        return replace(attempt, message=message, preemption=preemption)
 
 
-def _texts(traces: Traces, release: Release) -> list[Sequence[str]]:
-    """Return the scheduler's reasons for each node, in any order."""
-    texts: list[Sequence[str]] = []
+def _reasons_per_node(traces: Traces, release: Release) -> list[Sequence[str]]:
+    """Return the reasons that the real scheduler gives for each node, in any order."""
+    reasons_per_node: list[Sequence[str]] = []
     for group in traces.alike:
-        first = group.example.first
-        texts += [texts_of(first, release) if first is not None else ()] * len(group.causes)
-    return texts
+        verdict = group.example.first
+        reasons: Sequence[str] = texts_of(verdict, release) if verdict is not None else ()
+        node_count = len(group.causes)
+        reasons_per_node += [reasons] * node_count
+    return reasons_per_node

@@ -1,7 +1,11 @@
-"""A cache of scheduling decisions. A decision is reused until one of its inputs changes.
+"""A cache of kube-scheduler's decisions, which makes simulations of rollouts and drains fast.
 
-NodeViews and nominated pods are immutable, so the same objects always give the same decision. Tests
-check that cached decisions equal those of KubeScheduler.session.
+A simulation asks thousands of times where a pod would go, mostly for replicas of one workload, and
+with only a few nodes changed in between. So this module reuses a whole decision until the cluster
+changes, and after a change filters only the changed nodes (see `Rejections`). Where that is not
+safe, it falls back to a full scheduling cycle. Tests check that both ways give equal decisions.
+
+A NodeView is an immutable node with its pods, so the same object always gives the same result.
 """
 
 from __future__ import annotations
@@ -37,7 +41,7 @@ from kschedx.replay.schedulers.kube.scoring import score_nodes
 
 _Nodes = Mapping[str, NodeView]
 _MAX_CACHED_RESULTS: Final = 500_000
-"""The limit for the results of leading node filters, of which each kind of pod has one per node."""
+"""The limit on the node results in `DecisionCache._leading_rejections`, over all its entries."""
 
 
 class _State(Record):
@@ -46,12 +50,12 @@ class _State(Record):
     nodes: _Nodes
     snapshot: Snapshot
     nominated: Nominated
-    rules: object
-    """A token that stays the same while only nodes, their pods and budgets change."""
+    rules_token: object
+    """A marker that stays the same object as long as `_have_same_rules` holds between states."""
 
 
 class _OwnNode(Record):
-    """The inputs of the decision for a pod that has only one node, such as a DaemonSet's pod."""
+    """All that decides about a pod that can use only one node, such as a DaemonSet's pod."""
 
     name: str
     view: NodeView | None
@@ -64,28 +68,30 @@ class _OwnNode(Record):
         return cls(name, nodes.get(name), cluster.nominated.get(name, ()), len(nodes))
 
 
-class _Differences:
-    """A cache of which nodes differ between two views.
+class _ChangedNodesCache:
+    """A cache of which nodes differ between two states of the cluster.
 
     After a change to the cluster, every waiting pod needs the same comparison.
     """
 
     def __init__(self) -> None:
-        self._new: _Nodes = {}
-        self._found: dict[int, tuple[_Nodes, list[str]]] = {}
-        """The names by the id() of the old nodes, which are kept so that no id is reused."""
+        self._new_nodes: _Nodes = {}
+        self._by_old_id: dict[int, tuple[_Nodes, list[str]]] = {}
+        """The changed names by id() of the old nodes, which are kept so that no id is reused."""
 
     def between(self, old: _Nodes, new: _Nodes) -> list[str]:
-        if self._new is not new:
-            self._new = new
-            self._found = {}
-        if id(old) not in self._found:
-            self._found[id(old)] = old, changed_keys(old, new)
-        return self._found[id(old)][1]
+        """Return the names of the nodes that were changed, added or removed."""
+        if self._new_nodes is not new:
+            self._new_nodes = new
+            self._by_old_id = {}
+        if id(old) not in self._by_old_id:
+            self._by_old_id[id(old)] = old, changed_keys(old, new)
+        _, names = self._by_old_id[id(old)]
+        return names
 
 
-class _Shape:
-    """The cache entry for a group of similar pods that all get the same scheduling decision."""
+class _CacheEntry:
+    """What is cached for a group of equivalent pods, which all get the same decision."""
 
     def __init__(self) -> None:
         self.state: _State | None = None
@@ -95,22 +101,27 @@ class _Shape:
         """The node labels through which the pods on one node affect the filter results of others.
 
         The results can be cached if no two nodes have the same value of such a label, as with
-        `kubernetes.io/hostname`. None if the pods always need a full scheduling cycle.
+        `kubernetes.io/hostname`. None if the results of all filters cannot be cached by node.
         """
-        self.spec = ""
+        self.spec_key = ""
         """The pods' namespace and spec as text, used in the cache key for their filter results."""
-        self.siblings = ""
-        """For a nominated pod, the key that it would share with its replicas otherwise."""
-        self.leading: Rejections | None = None
-        """The results of their leading node filters, if their other filters read beyond a node."""
-        self.without_victims: Preemption | None = None
-        """The result of their preemption while there is no pod that they could evict."""
+        self.replica_key = ""
+        """For a nominated pod, the equivalence key that it would have without its nomination."""
+        self.leading_rejections: Rejections | None = None
+        """The cached results of the leading filters, if the later filters cannot be cached."""
+        self.preemption_without_victims: Preemption | None = None
+        """The result of preemption while there is no pod that the pods could evict."""
         self.waits_on: _OwnNode | None = None
         """Set while the pod waits for its victims to stop on the only node that it can use."""
 
 
 class DecisionCache(Decisions):
-    """A cache of kube-scheduler's decisions, shared by all simulations on one snapshot."""
+    """A cache of kube-scheduler's decisions, shared by all simulations on one snapshot.
+
+    The "leading" filters of a pod are those at the start of its list that read only the pod and
+    one node, such as taints and resources. Their results can be cached by node even if those of
+    later filters, such as a spread over zones, cannot.
+    """
 
     def __init__(
         self, scheduler: Scheduler, filters: Prepare, profiles: Mapping[str, Profile]
@@ -118,143 +129,163 @@ class DecisionCache(Decisions):
         super().__init__(scheduler)
         self._prepare = filters
         self._profiles = profiles
-        self._shape_of: dict[PodView, _Shape] = {}
-        self._shapes: dict[str, _Shape] = defaultdict(_Shape)
+        self._entry_by_pod: dict[PodView, _CacheEntry] = {}
+        """A shortcut into `_entry_by_key`, which saves computing a pod's equivalence key."""
+        self._entry_by_key: dict[str, _CacheEntry] = defaultdict(_CacheEntry)
         self._rejections: dict[Hashable, Rejections | None] = {}
-        self._leading: dict[Hashable, Rejections] = {}
-        """The results of the leading node filters, by their states."""
-        self._prepared: dict[str, Filters] = {}
-        """The filters of nominated pods for the present nodes and snapshot, by `siblings`."""
-        self._differences = _Differences()
+        """The results of all filters, by pod spec and by filter key; None if not cacheable."""
+        self._leading_rejections: dict[Hashable, Rejections] = {}
+        """The results of the leading filters, by their `Filters.key()`."""
+        self._nominated_filters: dict[str, Filters] = {}
+        """The filters of nominated pods for the present nodes and snapshot, by `replica_key`."""
+        self._changed_nodes = _ChangedNodesCache()
         self._cluster: ClusterView | None = None
         self._state = _State({}, Snapshot(), {}, object())
 
     def without_ties(self) -> Self:
-        other = super().without_ties()  # it shares the results of filters and dry runs
-        other._shape_of, other._shapes, other._prepared = {}, defaultdict(_Shape), {}
+        # The copy shares the results of filters and dry runs, but needs its own decisions.
+        other = super().without_ties()
+        other._entry_by_pod = {}
+        other._entry_by_key = defaultdict(_CacheEntry)
+        other._nominated_filters = {}
         return other
 
     def session(self, pods: Sequence[PodView], cluster: ClusterView) -> Mapping[str, Decision]:
         return {pod.key: self.decide(pod, cluster) for pod in pods}
 
     def decide(self, pod: PodView, cluster: ClusterView) -> Decision:
+        """Return the scheduler's decision for the pod, from the cache if it is still valid."""
         if cluster is not self._cluster:
             self._set_cluster(cluster)
-        shape = self._shape_of.get(pod)
-        if shape is None:
-            if len(self._shape_of) > MAX_CACHED_VIEWS + len(cluster.waiting):
-                self._shape_of.clear()
-            shape = self._shape_of[pod] = self._shapes[self.scheduler.equivalence_key(pod)]
-        old = shape.state
-        new = self._state
-        if old is new:
-            return shape.decision
-        if old is None or old.rules is not new.rules:
-            shape.topology_keys = self._topology_keys(pod, cluster)
-            shape.leading = None
-        if old is None or not self._is_current(old):
-            shape.decision = self._decide(pod, cluster, shape)
-        shape.state = new
-        return shape.decision
+        entry = self._entry_by_pod.get(pod)
+        if entry is None:
+            if len(self._entry_by_pod) > MAX_CACHED_VIEWS + len(cluster.waiting):
+                self._entry_by_pod.clear()
+            entry = self._entry_by_key[self.scheduler.equivalence_key(pod)]
+            self._entry_by_pod[pod] = entry
+        old_state = entry.state
+        new_state = self._state
+        if old_state is new_state:
+            return entry.decision
+        if old_state is None or old_state.rules_token is not new_state.rules_token:
+            entry.topology_keys = self._topology_keys(pod, cluster)
+            entry.leading_rejections = None
+        if old_state is None or not self._is_current(old_state):
+            entry.decision = self._compute_decision(pod, cluster, entry)
+        entry.state = new_state
+        return entry.decision
 
-    def _is_current(self, old: _State) -> bool:
+    def _is_current(self, old_state: _State) -> bool:
+        """Return whether nothing that a decision depends on has changed since `old_state`."""
         return (
-            old.snapshot is self._state.snapshot
-            and not self._differences.between(old.nodes, self._state.nodes)
-            and old.nominated == self._state.nominated
+            old_state.snapshot is self._state.snapshot
+            and not self._changed_nodes.between(old_state.nodes, self._state.nodes)
+            and old_state.nominated == self._state.nominated
         )
 
     def _set_cluster(self, cluster: ClusterView) -> None:
         nodes = cluster.nodes
         if nodes is not self._state.nodes or cluster.snapshot is not self._state.snapshot:
-            self._prepared.clear()
-        last = self._cluster
+            self._nominated_filters.clear()
+        previous = self._cluster
         self._cluster = cluster
-        rules = self._state.rules if last and _have_same_rules(last, cluster) else object()
-        self._state = _State(nodes, cluster.snapshot, cluster.nominated, rules)
+        has_same_rules = previous and _have_same_rules(previous, cluster)
+        rules_token = self._state.rules_token if has_same_rules else object()
+        self._state = _State(nodes, cluster.snapshot, cluster.nominated, rules_token)
 
     def _topology_keys(self, pod: PodView, cluster: ClusterView) -> frozenset[str] | None:
+        """Compute the value of `_CacheEntry.topology_keys` for a pod."""
         if is_one_per_node(pod.pod) and not pod.is_nominated:
-            return None  # the next pod of a DaemonSet looks at another node
+            return None  # caching would not pay: the next pod of a DaemonSet looks at another node
         if self.scheduler.hold_verdict(pod, cluster) is not None:
             return None
         keys: frozenset[str] = frozenset()
         for plugin in self._profiles[pod.pod.spec.scheduler_name].filter:
-            more = plugin.topology_keys(pod, cluster)
-            if more is None:
+            plugin_keys = plugin.topology_keys(pod, cluster)
+            if plugin_keys is None:
                 return None
-            keys |= more
+            keys |= plugin_keys
         return keys
 
-    def _decide(self, pod: PodView, cluster: ClusterView, shape: _Shape) -> Decision:
+    def _compute_decision(self, pod: PodView, cluster: ClusterView, entry: _CacheEntry) -> Decision:
+        """Decide from the cached filter results if possible, and otherwise run a full cycle."""
         if pod.is_nominated and is_one_per_node(pod.pod):
-            return self._decide_for_nominated_daemon(pod, cluster, shape)
+            return self._decide_for_nominated_daemon(pod, cluster, entry)
         charge_work(Units.POD_DECIDED)
-        cached = self._update_rejections(pod, cluster, shape)
-        rejections = cached or self._rejections_beyond_node(pod, cluster, shape)
-        decision = None
+        fully_cached = self._update_rejections(pod, cluster, entry)
+        rejections = fully_cached or self._partly_cached_rejections(pod, cluster, entry)
         if rejections is not None and not rejections.fits:
-            decision = (
-                self._preempt(pod, cluster, rejections, shape)
-                if _needs_dry_runs(pod, cluster)
-                else rejections.unschedulable_decision()
-            )
-        elif rejections is not None and not rejections.not_checked:
-            decision = self._place(pod, cluster, rejections)
-        return decision or decision_of(
-            self.scheduler.attempt(
-                pod, cluster, every_rule=False, dry_runs=_needs_dry_runs(pod, cluster)
-            )
+            if _needs_dry_runs(pod, cluster):
+                return self._decide_by_preemption(pod, cluster, rejections, entry)
+            return rejections.unschedulable_decision()
+        if rejections is not None and not rejections.not_checked:
+            decision = self._choose_node(pod, cluster, rejections)
+            if decision is not None:
+                return decision
+        dry_runs = _needs_dry_runs(pod, cluster)
+        return decision_of(
+            self.scheduler.attempt(pod, cluster, every_rule=False, dry_runs=dry_runs)
         )
 
     def _decide_for_nominated_daemon(
-        self, pod: PodView, cluster: ClusterView, shape: _Shape
+        self, pod: PodView, cluster: ClusterView, entry: _CacheEntry
     ) -> Decision:
         """Reuse the decision of a pod that waits for its victims, until its own node changes.
 
         Every victim that stops wakes all such pods, and a DaemonSet can have one on each node.
         """
-        nominated = _OwnNode.of(pod.pod.status.nominated_node_name, cluster)
-        is_local = shape.topology_keys == frozenset()
-        if is_local and shape.waits_on == nominated:
-            return shape.decision
+        own_node = _OwnNode.of(pod.pod.status.nominated_node_name, cluster)
+        ignores_other_nodes = entry.topology_keys == frozenset()
+        if ignores_other_nodes and entry.waits_on == own_node:
+            return entry.decision
         attempt = self.scheduler.attempt(pod, cluster, every_rule=False)
-        waits = attempt.preemption is not None and not attempt.preemption.eligible
-        is_tied = attempt.narrowed_to == frozenset({nominated.name})
-        shape.waits_on = nominated if waits and is_local and is_tied else None
+        # A pod is not eligible to preempt again while its victims are terminating.
+        is_waiting = attempt.preemption is not None and not attempt.preemption.eligible
+        is_tied_to_node = attempt.narrowed_to == frozenset({own_node.name})
+        is_reusable = is_waiting and ignores_other_nodes and is_tied_to_node
+        entry.waits_on = own_node if is_reusable else None
         return decision_of(attempt)
 
     def _update_rejections(
-        self, pod: PodView, cluster: ClusterView, shape: _Shape
+        self, pod: PodView, cluster: ClusterView, entry: _CacheEntry
     ) -> Rejections | None:
-        """Update and return the cached filter results for a pod spec.
+        """Update and return the cached results of all filters for the pod's spec.
 
         Returns None if the results cannot be cached. Caching requires that a node's result depends
         only on the pod, that node and the pods nominated to it.
         """
-        keys = shape.topology_keys
-        if keys is None or not all(cluster.cached_for_nodes(_is_unique, key) for key in keys):
+        labels = entry.topology_keys
+        if labels is None:
             return None
-        shape.spec = shape.spec or f"{pod.namespace} {spec_text(pod.pod.spec)}"
-        spec = (shape.spec, _selecting(pod, cluster)) if keys else shape.spec
+        if not all(cluster.cached_for_nodes(_is_unique_per_node, label) for label in labels):
+            return None
+        if not entry.spec_key:
+            entry.spec_key = f"{pod.namespace} {spec_text(pod.pod.spec)}"
+        key = (entry.spec_key, _anti_affinity_key(pod, cluster)) if labels else entry.spec_key
         try:
-            if spec not in self._rejections:
-                self._rejections[spec] = self._new_rejections(pod, cluster, reads_pods=bool(keys))
-            known, nodes = self._rejections[spec], self._state.nodes
-            if known is not None:
-                changes = self._differences.between(known.nodes, nodes)
-                known.update(pod, cluster, changes)
+            if key not in self._rejections:
+                self._rejections[key] = self._new_rejections(pod, cluster, reads_pods=bool(labels))
+            rejections = self._rejections[key]
+            if rejections is not None:
+                changed_names = self._changed_nodes.between(rejections.nodes, self._state.nodes)
+                rejections.update(pod, cluster, changed_names)
         except CycleError:
-            known = self._rejections[spec] = None
-        return known
+            self._rejections[key] = None
+            return None
+        return rejections
 
     def _new_rejections(
         self, pod: PodView, cluster: ClusterView, *, reads_pods: bool
     ) -> Rejections | None:
-        """Return the cache for a spec. Specs that differ in nothing that filters read share one."""
+        """Return the filter results for a spec that is not cached yet; None if it cannot be.
+
+        `reads_pods` means that the filters' prepared state depends on the pods on the nodes.
+        Otherwise, specs that differ only in what no filter reads share their results.
+        """
         filters = self._prepare(pod, cluster)
-        is_named = any(p.reads(pod) is not Reads.SPEC for p in filters.profile.filter)
-        if is_named or not _looks_at_each_node(filters):
+        plugins = filters.profile.filter
+        reads_more_than_spec = any(plugin.reads(pod) is not Reads.SPEC for plugin in plugins)
+        if reads_more_than_spec or not _looks_at_each_node(filters):
             return None
         if reads_pods:
             return Rejections(filters, cluster, self._prepare)
@@ -263,77 +294,96 @@ class DecisionCache(Decisions):
             self._rejections[key] = Rejections(filters, cluster, None)
         return self._rejections[key]
 
-    def _rejections_beyond_node(
-        self, pod: PodView, cluster: ClusterView, shape: _Shape
+    def _partly_cached_rejections(
+        self, pod: PodView, cluster: ClusterView, entry: _CacheEntry
     ) -> Rejections | None:
         """Return the filter results for a pod whose filters also read other nodes, or claims.
 
-        Most nodes reject it earlier, for their taints, labels or room, and that part is cached.
-        Returns None if the pod needs a full scheduling cycle.
+        Most nodes reject the pod in a leading filter, and that part is cached. The other filters
+        run only on the remaining nodes. Returns None if the pod needs a full scheduling cycle.
         """
         if is_one_per_node(pod.pod) or self.scheduler.hold_verdict(pod, cluster) is not None:
             return None
         try:
-            if (known := shape.leading) is not None:
-                known.update(pod, cluster, self._differences.between(known.nodes, cluster.nodes))
-                if not (known.fits or _may_evict(pod, cluster, known)):
-                    return known  # no node gets as far as the other filters
-            filters = self._filters(pod, cluster, shape)
+            leading = entry.leading_rejections
+            if leading is not None:
+                leading.update(
+                    pod, cluster, self._changed_nodes.between(leading.nodes, cluster.nodes)
+                )
+                if not (leading.fits or _may_evict(pod, cluster, leading)):
+                    return leading  # no node gets as far as the other filters
+            filters = self._prepare_filters(pod, cluster, entry)
             if not _looks_at_each_node(filters) or filters.devices is not None:
                 return None
-            leading = filters.leading_node_filters()
+            leading_filters = filters.leading_node_filters()
             nodes = self._state.nodes
-            key = leading.key()
-            known = self._leading.get(key)
-            if known is None:
-                if len(self._leading) * len(nodes) > _MAX_CACHED_RESULTS:
-                    self._leading.clear()
-                known = self._leading[key] = Rejections(leading, cluster, None)
-            known.update(pod, cluster, self._differences.between(known.nodes, nodes))
-            shape.leading = known
-            return known.completed_by(filters, cluster)
+            key = leading_filters.key()
+            leading = self._leading_rejections.get(key)
+            if leading is None:
+                if len(self._leading_rejections) * len(nodes) > _MAX_CACHED_RESULTS:
+                    self._leading_rejections.clear()
+                leading = Rejections(leading_filters, cluster, None)
+                self._leading_rejections[key] = leading
+            leading.update(pod, cluster, self._changed_nodes.between(leading.nodes, nodes))
+            entry.leading_rejections = leading
+            return leading.completed_by(filters, cluster)
         except CycleError:
             return None
 
-    def _filters(self, pod: PodView, cluster: ClusterView, shape: _Shape) -> Filters:
-        """Prepare the filters, once for all replicas that wait for their victims."""
+    def _prepare_filters(self, pod: PodView, cluster: ClusterView, entry: _CacheEntry) -> Filters:
+        """Run the PreFilter plugins for the pod.
+
+        Each nominated pod has a cache entry of its own, but nominated replicas share this work.
+        """
         if not pod.is_nominated:
             return self._prepare(pod, cluster)
-        if not shape.siblings:
+        if not entry.replica_key:
             status = replace(pod.pod.status, nominated_node_name="")
-            plain = replace(pod, pod=replace(pod.pod, status=status))
-            shape.siblings = self.scheduler.equivalence_key(plain)
-        if shape.siblings not in self._prepared:
-            self._prepared[shape.siblings] = self._prepare(pod, cluster)
-        return self._prepared[shape.siblings].reuse_for(pod, cluster)
+            without_nomination = replace(pod, pod=replace(pod.pod, status=status))
+            entry.replica_key = self.scheduler.equivalence_key(without_nomination)
+        if entry.replica_key not in self._nominated_filters:
+            self._nominated_filters[entry.replica_key] = self._prepare(pod, cluster)
+        return self._nominated_filters[entry.replica_key].reuse_for(pod, cluster)
 
-    def _preempt(
-        self, pod: PodView, cluster: ClusterView, rejections: Rejections, shape: _Shape
+    def _decide_by_preemption(
+        self, pod: PodView, cluster: ClusterView, rejections: Rejections, entry: _CacheEntry
     ) -> Decision:
+        """Return the decision for a pod that fits no node, reusing the dry runs that still hold."""
         if not _may_evict(pod, cluster, rejections):
-            if shape.without_victims is None:
+            if entry.preemption_without_victims is None:
                 filters = rejections.filters.reuse_for(pod, cluster)
-                shape.without_victims = preempt(filters, cluster, {})
-            return _refusal(rejections, shape.without_victims)
+                entry.preemption_without_victims = preempt(filters, cluster, {})
+            return _unschedulable_decision(rejections, entry.preemption_without_victims)
+
         dry_runs = rejections.dry_runs
-        if dry_runs.begin(cluster.snapshot.all(PodDisruptionBudget)):
+        budgets_outdate_results = dry_runs.begin(cluster.snapshot.all(PodDisruptionBudget))
+        if budgets_outdate_results:
             rejections.with_preemption = {}
         if self.with_ties in rejections.with_preemption and not pod.is_nominated:
             return rejections.with_preemption[self.with_ties]
+
+        # The filters need an up-to-date state only for the nodes that get a new dry run.
         outcomes = rejections.outcomes
         charge_work(Units.NODE_OR_POD_PASSED * len(outcomes))
-        tried = {} if ineligible_cause(pod, cluster, outcomes) else outcomes
-        nodes = (
-            n for n in map(cluster.nodes.__getitem__, tried) if n.lowest_priority < pod.priority
+        names_to_try = {} if ineligible_cause(pod, cluster, outcomes) else outcomes
+        nodes_to_try = map(cluster.nodes.__getitem__, names_to_try)
+        nodes_needing_dry_run = (
+            node
+            for node in nodes_to_try
+            if node.lowest_priority < pod.priority
+            and not dry_runs.has(node, rejections.filters.nominated)
         )
-        outdated = (node for node in nodes if not dry_runs.has(node, rejections.filters.nominated))
-        filters = rejections.filters_for(pod, cluster, outdated).reuse_for(pod, cluster)
-        result = preempt(filters, cluster, outcomes, dry_runs.make, with_ties=self.with_ties)
-        decision = _refusal(rejections, result)
+        filters = rejections.filters_for(pod, cluster, nodes_needing_dry_run).reuse_for(
+            pod, cluster
+        )
+        preemption = preempt(filters, cluster, outcomes, dry_runs.make, with_ties=self.with_ties)
+        decision = _unschedulable_decision(rejections, preemption)
         rejections.with_preemption = {} if pod.is_nominated else {self.with_ties: decision}
         return decision
 
-    def _place(self, pod: PodView, cluster: ClusterView, rejections: Rejections) -> Decision | None:
+    def _choose_node(
+        self, pod: PodView, cluster: ClusterView, rejections: Rejections
+    ) -> Decision | None:
         """Choose a node for the pod from cached filter results, and return the decision.
 
         The pod must fit at least one node. Returns None if the choice needs a full scheduling
@@ -361,50 +411,64 @@ def _looks_at_each_node(filters: Filters) -> bool:
     return not filters.rejection and filters.narrowed_to is None and not filters.not_checked
 
 
-def _selecting(pod: PodView, cluster: ClusterView) -> Hashable:
-    """Return a key that is equal for pods that the same anti-affinity terms select.
+def _anti_affinity_key(pod: PodView, cluster: ClusterView) -> Hashable:
+    """Return a key that is equal for pods that the same anti-affinity terms of other pods select.
 
-    The pods' labels would not do: each pod of a StatefulSet has its own.
+    The pod's labels would be a poor key, because each pod of a StatefulSet has different ones.
     """
     terms = {term for term, _ in cluster.terms_that_may_repel(pod)}
-    nominated = cluster.nominated.required_anti_terms
-    terms.update(term for term in nominated if term.may_match(pod.namespace, pod.labels))
+    nominated_terms = cluster.nominated.required_anti_terms
+    terms.update(term for term in nominated_terms if term.may_match(pod.namespace, pod.labels))
     return frozenset(terms), frozenset(cluster.namespace_labels(pod.namespace).items())
 
 
 def _needs_dry_runs(pod: PodView, cluster: ClusterView) -> bool:
-    # A nominated pod loses its node if preemption finds nobody to evict.
-    return pod.is_nominated or any(each < pod.priority for each in cluster.by_lowest_priority)
+    """Return whether preemption can matter for the pod, if it fits no node."""
+    if pod.is_nominated:
+        return True  # it loses its nomination if preemption finds nobody to evict
+    return any(priority < pod.priority for priority in cluster.by_lowest_priority)
 
 
 def _may_evict(pod: PodView, cluster: ClusterView, rejections: Rejections) -> bool:
-    """Return False if no node on which preemption could help has a pod of lower priority."""
-    groups = cluster.by_lowest_priority
-    potential = rejections.outcomes.keys()
+    """Return whether a node on which preemption could help has a pod of lower priority.
+
+    For a nominated pod, this is always True, so that it gets a complete preemption.
+    """
+    nodes_by_lowest_priority = cluster.by_lowest_priority
+    potential_nodes = rejections.outcomes.keys()
     return pod.is_nominated or any(
-        priority < pod.priority and not potential.isdisjoint(groups[priority])
-        for priority in groups
+        priority < pod.priority
+        and not potential_nodes.isdisjoint(nodes_by_lowest_priority[priority])
+        for priority in nodes_by_lowest_priority
     )
 
 
-def _refusal(rejections: Rejections, preemption: Preemption) -> Decision:
-    unknown = preemption.error or preemption.unknown_reason
+def _unschedulable_decision(rejections: Rejections, preemption: Preemption) -> Decision:
+    """Return the decision for a pod that fits no node, with the result of its preemption."""
+    unknown_reason = preemption.error or preemption.unknown_reason
     decision = rejections.unschedulable_decision()
-    return replace(decision, preemption=preemption, unknown_reason=unknown)
+    return replace(decision, preemption=preemption, unknown_reason=unknown_reason)
 
 
 def _have_same_rules(old: ClusterView, new: ClusterView) -> bool:
-    """Return whether PreFilter plugins find the same in both, apart from nodes and their pods."""
+    """Return whether the same filters apply to a pod in both states of the cluster.
+
+    That is so if the states have the same anti-affinity terms, and their objects differ only in
+    Nodes and PodDisruptionBudgets.
+    """
     return old.required_anti_affinities is new.required_anti_affinities and (
         old.snapshot.differs_only_in((Node, PodDisruptionBudget), new.snapshot)
     )
 
 
-def _is_unique(cluster: ClusterView, label: str) -> bool:
-    """Return whether no two nodes have the same value of a label."""
-    groups = cluster.grouped(_value_of, label)
-    return len(groups) - (None in groups) == len(cluster.nodes) - len(groups.get(None, ()))
+def _is_unique_per_node(cluster: ClusterView, label: str) -> bool:
+    """Return whether no two nodes have the same value of a label. Nodes may lack the label."""
+    nodes_by_value = cluster.grouped(_group_by_label_value, label)
+    value_count = len(nodes_by_value) - 1 if None in nodes_by_value else len(nodes_by_value)
+    labelled_node_count = len(cluster.nodes) - len(nodes_by_value.get(None, ()))
+    return value_count == labelled_node_count
 
 
-def _value_of(label: str, node: NodeView) -> tuple[str | None]:
+def _group_by_label_value(label: str, node: NodeView) -> tuple[str | None]:
+    """Return the node's one group for `ClusterView.grouped`: its value of the label, or None."""
     return (node.labels.get(label),)

@@ -1,4 +1,8 @@
-"""Resources that are provided by devices (DRA) instead of node capacity.
+"""Find the extended resources of a pod that DRA devices provide instead of node capacity.
+
+A DeviceClass can declare that its devices stand for an extended resource such as "nvidia.com/gpu".
+A pod that requests this resource may then fit a node that does not list it as allocatable. DRA is
+Dynamic Resource Allocation.
 
 Upstream: dynamic-resource-allocation deviceclass/extendedresourcecache (v0.37.2).
 Differences: if the snapshot has no DeviceClasses, a resource is treated as an ordinary one if some
@@ -31,14 +35,15 @@ def serving_classes(cluster: ClusterView) -> Mapping[str, DeviceClass]:
 
     If several classes provide a resource, the newest one wins. Ties go to the first by name.
     """
-    found: dict[str, DeviceClass] = {}
+    by_resource: dict[str, DeviceClass] = {}
     classes = cluster.snapshot.all(DEVICE_CLASS.if_loaded).values()
     by_name = sorted(classes, key=lambda item: item.name, reverse=True)
-    for item in sorted(by_name, key=lambda item: item.metadata.creation_timestamp or ""):
-        found[IMPLICIT_PREFIX + item.name] = item
-        if item.spec.extended_resource_name:
-            found[item.spec.extended_resource_name] = item
-    return found
+    oldest_first = sorted(by_name, key=lambda item: item.metadata.creation_timestamp or "")
+    for device_class in oldest_first:  # a later class overwrites an earlier one
+        by_resource[IMPLICIT_PREFIX + device_class.name] = device_class
+        if device_class.spec.extended_resource_name:
+            by_resource[device_class.spec.extended_resource_name] = device_class
+    return by_resource
 
 
 class DeviceResources(Record):
@@ -50,10 +55,11 @@ class DeviceResources(Record):
     If a node does not list such a resource as allocatable, the pod must get it from DRA devices.
     """
     unknown: frozenset[str] = frozenset()
-    """The resources that a DeviceClass may provide, if the snapshot has no DeviceClasses."""
+    """The resources that no node lists, if DeviceClasses were not read and may provide them."""
 
 
 NO_DEVICES: Final = DeviceResources()
+"""The result for a pod that gets none of its resources from DRA devices."""
 
 
 def device_resources(
@@ -70,10 +76,9 @@ def device_resources(
         return NO_DEVICES
     if cluster.snapshot.read(DEVICE_CLASS.if_loaded):
         return DeviceResources(backed=frozenset(names & serving_classes(cluster).keys()))
-    return DeviceResources(
-        unknown=frozenset(
-            name
-            for name in names
-            if not any(node.allocatable.get(name, 0) > 0 for node in cluster.nodes.values())
-        )
-    )
+    unknown = frozenset(name for name in names if not _is_allocatable_anywhere(name, cluster))
+    return DeviceResources(unknown=unknown)
+
+
+def _is_allocatable_anywhere(resource: str, cluster: ClusterView) -> bool:
+    return any(node.allocatable.get(resource, 0) > 0 for node in cluster.nodes.values())

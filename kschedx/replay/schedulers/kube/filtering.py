@@ -1,4 +1,9 @@
-"""The PreFilter phase, which prepares a pod's filters once so that they can run on any node.
+"""Run kube-scheduler's PreFilter phase, which prepares a pod's filters to run on any node.
+
+Each plugin first computes a "state" for the pod, such as the number of matching pods in each zone.
+It may also reject the pod outright, or narrow it down to some nodes. `Filters` holds the plugins
+with their states, and its base class runs them on a node. Its other methods are shortcuts that
+rule out nodes without running every filter.
 
 Upstream: pkg/scheduler/framework/runtime/framework.go (v1.35.4), RunPreFilterPlugins.
 Differences: none, but `assume_resolved` has no counterpart. If a PreFilter rejects a pod, the real
@@ -9,7 +14,6 @@ from __future__ import annotations
 
 import copy
 from collections.abc import Collection, Hashable, Iterable, Mapping
-from itertools import takewhile
 from typing import TYPE_CHECKING, Any
 
 from kschedx.base.record import replace
@@ -36,7 +40,7 @@ ClosedNodes = tuple[NodeView, Collection[str]]
 """Nodes that reject a pod for the same reason, as (one of them, the names of all)."""
 
 
-class _Unprepared(FilterPlugin):
+class _FilterWithoutPreFilter(FilterPlugin):
     """A stand-in for a filter whose PreFilter is disabled in the profile.
 
     Running it raises the same error that the real scheduler gives.
@@ -75,29 +79,24 @@ class Filters(PluginRules):
         self.devices_prepared = DYNAMIC_RESOURCES in self._prepared
         """Whether the DynamicResources plugin ran in PreFilter. If not, its PostFilter fails."""
 
-        rules: list[tuple[FilterPlugin, Any]] = []
-        # Where PreFilter has ruled out every node, no filter runs.
-        for plugin in profile.filter if self.rejection is None else ():
-            prepared = self._prepared.get(plugin.name)
-            if prepared is None and plugin.needs_prefilter:
-                rules.append((_Unprepared(plugin.name), None))
-                continue
-            if prepared is None:
-                prepared = plugin.prepare(pod, cluster)
-            if not prepared.skip:
-                rules.append((plugin, prepared.state))
+        # If PreFilter has ruled out every node, no filter runs.
+        rules = self._applicable_filters(cluster) if self.rejection is None else []
         self.configured = tuple(plugin.name for plugin in profile.filter)
         self._use(rules, adjusting=[plugin.name for plugin in profile.pre_filter])
         states = dict(zip(self.applicable, self.states, strict=True))
         self.devices: PodDevices | None = states.get(DYNAMIC_RESOURCES)
         """The pod's DRA claims and the available devices; None if it needs no devices."""
-        fit = states.get(NodeResourcesFit.name)
-        self._requests: tuple[tuple[str, int], ...] = fit.amounts if fit else ()
+        fit_state = states.get(NodeResourcesFit.name)
+        self._requests: tuple[tuple[str, int], ...] = fit_state.amounts if fit_state else ()
+        """The pod's requests that NodeResourcesFit checks, as (resource, amount)."""
         self._served = tuple(served)
         self.nominated = self._nominated_pods(cluster)
 
     def _pre_filter(self, cluster: ClusterView) -> PluginResult | None:
-        """Run the PreFilter plugins in order, and return the verdict that rejects all nodes."""
+        """Run the PreFilter plugins in order. Return the verdict that rejects all nodes, if any.
+
+        This also fills `_prepared`, `narrowed_to`, `narrowed_by` and `not_checked`.
+        """
         rejection = None
         for plugin in self.profile.pre_filter:
             result = self._prepared[plugin.name] = plugin.prepare(self.pod, cluster)
@@ -109,6 +108,7 @@ class Filters(PluginRules):
                     self.not_checked += (verdict,)
                     self._prepared[plugin.name] = SKIP
                 else:
+                    # As upstream, go on with the other plugins if evictions might still help.
                     rejection = verdict
             elif result.nodes is not None:
                 before = self.narrowed_to
@@ -120,60 +120,108 @@ class Filters(PluginRules):
                     )
         return rejection
 
-    def lacks_room_beside(self, other: PodView, node: NodeView) -> bool:
-        """Return True if a sum shows that the pod does not fit once `other` is on the node."""
-        if lacks := bool(self.shortfalls(node, other.requests)):
-            charge_work(Units.NODE_FILTERED)
-        return lacks
+    def _applicable_filters(self, cluster: ClusterView) -> list[tuple[FilterPlugin, Any]]:
+        """Return the filter plugins that have something to check for the pod, with their states."""
+        rules: list[tuple[FilterPlugin, Any]] = []
+        for plugin in self.profile.filter:
+            prepared = self._prepared.get(plugin.name)
+            if prepared is None and plugin.needs_prefilter:
+                rules.append((_FilterWithoutPreFilter(plugin.name), None))
+                continue
+            if prepared is None:  # the plugin has no PreFilter step, or works without it
+                prepared = plugin.prepare(self.pod, cluster)
+            if not prepared.skip:
+                rules.append((plugin, prepared.state))
+        return rules
 
-    def shortfalls(self, node: NodeView, more: Mapping[str, int]) -> list[tuple[str, int]]:
-        """Return how much of each resource the pod surely lacks once others request `more`."""
-        found = []
+    def lacks_room_beside(self, other: PodView, node: NodeView) -> bool:
+        """Return whether the requests alone show that the pod cannot share the node with `other`.
+
+        False does not mean that the pod fits: the filters still have to run.
+        """
+        lacks_room = bool(self.shortfalls(node, other.requests))
+        if lacks_room:
+            charge_work(Units.NODE_FILTERED)  # in place of the filter run that this saves
+        return lacks_room
+
+    def shortfalls(
+        self, node: NodeView, extra_requests: Mapping[str, int]
+    ) -> list[tuple[str, int]]:
+        """Return the resources that the pod surely lacks on the node, with the missing amounts.
+
+        `extra_requests` count as used in addition to the requests of the node's pods.
+        """
+        shortfalls = []
         for name, amount in self._requests:
             total = node.allocatable.get(name, 0)
-            free = total - node.requested.get(name, 0) - more.get(name, 0)
+            free = total - node.requested.get(name, 0) - extra_requests.get(name, 0)
+            # The filter itself must judge a resource that the node does not list, and an amount
+            # that would overflow the real scheduler's int64.
             if total > 0 and free < amount and (free >= 0 or free == wrap_int64(free)):
-                found.append((name, amount - free))
-        return found
+                shortfalls.append((name, amount - free))
+        return shortfalls
 
     def key(self) -> Hashable:
-        """Return a key that is equal for filters with the same results, but for nominated pods."""
+        """Return a key that is equal for filters that give the same results.
+
+        The key does not cover the pods that are nominated to nodes.
+        """
         pairs = zip(self.plugins, self.states, strict=True)
         states = tuple([(plugin.name, plugin.state_key(state)) for plugin, state in pairs])
         return self.pod.pod.spec.scheduler_name, self.pod.priority, states
 
     def ignoring_pods(self) -> list[tuple[FilterPlugin, Any]]:
-        """Return the first filters with their states: those that read only taints and labels."""
-        pairs = zip(self.plugins, self.states, strict=True)
-        return list(takewhile(lambda pair: pair[0].deciding_labels(pair[1]) is not None, pairs))
+        """Return the leading filters that read only a node's taints, cordon and labels.
+
+        The list has pairs of a plugin and its state, and ends before the first other filter.
+        """
+        leading = []
+        for plugin, state in zip(self.plugins, self.states, strict=True):
+            if plugin.deciding_labels(state) is None:
+                break
+            leading.append((plugin, state))
+        return leading
 
     def reading_one_node(self) -> list[tuple[FilterPlugin, Any]]:
-        """Return the first filters with their states: those that read only the pod and the node."""
-        pairs = zip(self.plugins, self.states, strict=True)
-        return list(takewhile(lambda pair: isinstance(pair[0], NodeFilter), pairs))
+        """Return the leading filters that read only the pod and the node that they check.
+
+        The list has pairs of a plugin and its state, and ends before the first other filter.
+        """
+        leading: list[tuple[FilterPlugin, Any]] = []
+        for plugin, state in zip(self.plugins, self.states, strict=True):
+            if not isinstance(plugin, NodeFilter):
+                break
+            leading.append((plugin, state))
+        return leading
 
     def split_nodes(self, cluster: ClusterView) -> tuple[set[str], list[ClosedNodes]]:
-        """Return the nodes that the first filters leave, and those they reject whatever runs there.
+        """Rule out the nodes that reject the pod for their taints, cordon or labels.
 
-        One node answers for all that have its taints, cordon and labels.
+        Return the names of the remaining nodes, and the rejecting nodes in groups. Only one node
+        is filtered for each group with the same taints, cordon and relevant labels.
         """
-        first = self.ignoring_pods()
-        labels = {key for plugin, state in first for key in plugin.deciding_labels(state) or ()}
-        left = set[str]()
-        closed = list[ClosedNodes]()
-        for node, names in cluster.group_alike_nodes(labels):
+        leading = self.ignoring_pods()
+        labels = {key for plugin, state in leading for key in plugin.deciding_labels(state) or ()}
+        remaining: set[str] = set()
+        ruled_out: list[ClosedNodes] = []
+        for example_node, names in cluster.group_alike_nodes(labels):
             charge_work(Units.NODE_OR_POD_PASSED)
-            if any(tuple(plugin.filter(state, node)) for plugin, state in first):
-                closed.append((node, names))
+            if any(tuple(plugin.filter(state, example_node)) for plugin, state in leading):
+                ruled_out.append((example_node, names))
             else:
-                left |= names
-        return left, closed
+                remaining |= names
+        return remaining, ruled_out
 
     def traces_for_placing(self, cluster: ClusterView, *, may_evict: bool) -> Traces:
-        """Run the filters only on the nodes that the pod may get."""
+        """Run the filters only on the nodes that the pod may get, and leave out the other nodes.
+
+        This is for callers that ask where the pod goes, and not why nodes reject it. If
+        `may_evict`, full nodes are included too, because preemption could make room there.
+        """
         if self.narrowed_to is not None:
             return self.traces(cluster, every=False)
-        names: Collection[str] = self.split_nodes(cluster)[0]
+        remaining, _ = self.split_nodes(cluster)
+        names: Collection[str] = remaining
         charge_work(Units.NODE_OR_POD_PASSED * len(names))
         if not may_evict:
             names = [name for name in names if not self.shortfalls(cluster.nodes[name], {})]
@@ -181,13 +229,13 @@ class Filters(PluginRules):
         return Traces.of({name: self.trace(cluster.nodes[name], every=False) for name in ordered})
 
     def leading_node_filters(self) -> Filters:
-        """Return only the first filters, up to one that reads more than the pod and the node."""
+        """Return a copy that has only the leading filters that read just the pod and one node."""
         leading = copy.copy(self)
         leading._use(self.reading_one_node(), adjusting=())
         return leading
 
     def _nominated_pods(self, cluster: ClusterView) -> PodsByNode:
-        # Until 1.36 a gated pod is not nominated; from 1.37 on it is.
+        # A pod with a scheduling gate counts as nominated only from 1.37 on.
         gated = self.profile.release.minor >= 37
         return cluster.nominated.competitors_of(self.pod, self._served, gated=gated)
 
@@ -209,17 +257,17 @@ def assume_resolved(
         rejection = filters.rejection
         if rejection is None:
             return HypotheticalRules(tuple(resolved), filters)
-        claims, without = without_claims(pod, rejection, cluster)
-        if without is not None:
-            pod = without
+        claims, pod_without_claims = without_claims(pod, rejection, cluster)
+        if pod_without_claims is not None:
+            pod = pod_without_claims
             resolved.append(IgnoredRejection(rejection, claims=claims))
         else:
-            rules = _rules_of(rejection)
-            profile = _without_rules(profile, rules)
+            rules = _plugins_to_skip(rejection)
+            profile = _without_plugins(profile, rules)
             resolved.append(IgnoredRejection(rejection, rules=rules))
 
 
-def _rules_of(rejection: PluginResult) -> tuple[str, ...]:
+def _plugins_to_skip(rejection: PluginResult) -> tuple[str, ...]:
     """Return the plugins that must be skipped to get past a PreFilter rejection."""
     for cause in rejection.causes:
         if isinstance(cause, NodesNotSatisfying):
@@ -227,7 +275,7 @@ def _rules_of(rejection: PluginResult) -> tuple[str, ...]:
     return (rejection.plugin,)
 
 
-def _without_rules(profile: Profile, names: Collection[str]) -> Profile:
+def _without_plugins(profile: Profile, names: Collection[str]) -> Profile:
     return replace(
         profile,
         pre_filter=tuple(plugin for plugin in profile.pre_filter if plugin.name not in names),

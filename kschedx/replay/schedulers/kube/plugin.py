@@ -1,4 +1,9 @@
-"""The base class of all modelled kube-scheduler plugins."""
+"""The base class of all modelled kube-scheduler plugins, such as NodeAffinity.
+
+A plugin is an immutable record of the Kubernetes release that it imitates and of its arguments from
+the scheduler's configuration. To filter or score nodes, it also derives from `FilterPlugin` or
+`ScorePlugin` in replay/engine/plugin.py.
+"""
 
 from collections.abc import Mapping
 from typing import Any, ClassVar, Self
@@ -11,6 +16,7 @@ class KubePlugin(Record):
     """A plugin of one kube-scheduler release. Subclasses add the plugin's arguments as fields."""
 
     name: ClassVar[str]
+    """The plugin's name, as written in a scheduler configuration."""
     release: Release
 
     @classmethod

@@ -1,4 +1,9 @@
-"""Preemption: the lower-priority pods to evict on each node, and the choice of the best node.
+"""Find the lower-priority pods that kube-scheduler would evict for a pod that fits no node.
+
+`preempt` is the entry point. It does a "dry run" on each node where evictions could help: remove
+all pods of lower priority, then put back as many as possible, the most important first. The pods
+that cannot be put back are the victims, and the node is a "candidate". The best candidate wins.
+The last part of the module builds the text that preemption adds to the scheduler's message.
 
 Upstream: framework/plugins/defaultpreemption/default_preemption.go, framework/preemption/
 preemption.go, pkg/scheduler/util/utils.go (v1.35.4; framework/preemption/util.go of v1.37.2).
@@ -34,6 +39,7 @@ from kschedx.replay.schedulers.kube.profile import DYNAMIC_RESOURCES, PREEMPTION
 from kschedx.replay.schedulers.kube.wording import fit_error, texts_of
 from kschedx.replay.schedulers.shared.plugin_rules import States
 
+# Parts of the real scheduler's messages. The first two say why a pod is not eligible to preempt.
 NEVER: Final = "preemptionPolicy=Never"
 TERMINATING: Final = "a terminating pod on the nominated node"
 NOT_HELPFUL: Final = "Preemption is not helpful for scheduling"
@@ -41,6 +47,7 @@ NO_VICTIMS: Final = "No preemption victims found for incoming pod"
 
 
 def _importance(pod: PodView) -> tuple[int, float]:
+    """Return a sort key that puts higher priority first, and then earlier start time."""
     return -pod.priority, start_seconds(pod.pod.status.start_time)
 
 
@@ -57,12 +64,12 @@ def by_importance(pods: Iterable[PodView], release: Release) -> list[PodView]:
     )
 
 
-def _equally_important(
+def _pods_as_important_as(
     victims: Iterable[PodView], spared: Iterable[PodView]
 ) -> tuple[PodView, ...]:
     """Return the pods in `spared` that have the same priority and start time as a victim."""
-    evicted = set(map(_importance, victims))
-    return tuple(pod for pod in spared if _importance(pod) in evicted)
+    victim_keys = set(map(_importance, victims))
+    return tuple(pod for pod in spared if _importance(pod) in victim_keys)
 
 
 class DryRunBudgets:
@@ -70,7 +77,7 @@ class DryRunBudgets:
 
     def __init__(self, snapshot: Snapshot, release: Release) -> None:
         self.first_violation_only = release.since(37)
-        """Whether a victim stops counting against further PodDisruptionBudgets after one.
+        """Whether a victim that violates one PodDisruptionBudget is not counted against others.
 
         This matters only for a pod that several budgets cover. It is true from Kubernetes 1.37 on.
         """
@@ -88,29 +95,32 @@ class DryRunBudgets:
         The pods are evicted in the given order, and each one uses up an allowed disruption.
         Upstream: filterPodsWithPDBViolation.
         """
-        left: dict[str, int] = {}
+        disruptions_left: dict[str, int] = {}
         violated: dict[str, tuple[str, ...]] = {}
         for pod in pods:
             budgets = self._by_namespace[pod.namespace]
             if budgets is None or (self.labels_needed and not pod.labels):
                 continue
-            broken: list[str] = []
+            violated_keys: list[str] = []
             for key, budget, selector in budgets.candidates(pod.labels):
                 if selector.empty and self.labels_needed:
                     continue
+                # The API server has already counted the pods that are in `disruptedPods`.
                 if not selector.matches(pod.labels) or pod.name in budget.status.disrupted_pods:
                     continue
-                left[key] = left.get(key, budget.status.disruptions_allowed) - 1
-                if left[key] < 0:
-                    broken.append(key)
+                disruptions_left[key] = (
+                    disruptions_left.get(key, budget.status.disruptions_allowed) - 1
+                )
+                if disruptions_left[key] < 0:
+                    violated_keys.append(key)
                     if self.first_violation_only:
                         break
-            if broken:
-                violated[pod.key] = tuple(broken)
+            if violated_keys:
+                violated[pod.key] = tuple(violated_keys)
         return violated
 
 
-def _terminating_by_preemption(pod: PodView) -> bool:
+def _is_terminating_by_preemption(pod: PodView) -> bool:
     target = pod.pod.condition("DisruptionTarget")
     return (
         pod.terminating
@@ -130,11 +140,15 @@ def ineligible_cause(
     if pod.pod.spec.preemption_policy == PREEMPT_NEVER:
         return NEVER
     nominated = pod.pod.status.nominated_node_name
+    # If no eviction can make the pod fit its nominated node, it may preempt elsewhere at once.
     if outcomes.get(nominated, FilterResult.UNRESOLVABLE) is FilterResult.UNRESOLVABLE:
         return ""
     node = cluster.nodes.get(nominated)
-    for other in node.pods if node is not None else ():
-        if other.priority < pod.priority and _terminating_by_preemption(other):
+    if node is None:
+        return ""
+    # Otherwise it waits for the victims of an earlier preemption to stop.
+    for other in node.pods:
+        if other.priority < pod.priority and _is_terminating_by_preemption(other):
             return TERMINATING
     return ""
 
@@ -142,69 +156,78 @@ def ineligible_cause(
 def dry_run(
     filters: Filters, node: NodeView, budgets: DryRunBudgets
 ) -> PreemptionCandidate | NodeTrace | None:
-    """Find the pods to evict from one node so that the pending pod fits there.
+    """Find the pods to evict from one node so that the pending pod, `filters.pod`, fits there.
 
-    Returns a Candidate if eviction helps, and the node's filter results if it does not. Returns
-    None if the node has no pods of lower priority.
+    Returns a PreemptionCandidate if eviction helps, and the node's filter results if it does not.
+    Returns None if the node has no pods of lower priority.
     Upstream: SelectVictimsOnNode.
     """
     if node.lowest_priority >= filters.pod.priority:
         return None
-    view, lower = node.without_lower(filters.pod.priority)
-    charge_work(Units.POD_REMOVED_IN_DRY_RUN * len(lower))
-    states = filters.after(filters.states, node, removed=lower)
-    trace = filters.trace_or_failure(states, view, every=True)
+
+    # Remove all pods of lower priority. An outcome above NOT_CHECKED is a rejection.
+    emptied_node, lower_pods = node.without_lower(filters.pod.priority)
+    charge_work(Units.POD_REMOVED_IN_DRY_RUN * len(lower_pods))
+    emptied_states = filters.after(filters.states, node, removed=lower_pods)
+    trace = filters.trace_or_failure(emptied_states, emptied_node, every=True)
     if trace.outcome > FilterResult.NOT_CHECKED:
         return trace
-    outcome = filters.outcome(states, view)
-    ordered = by_importance(lower, filters.profile.release)
+
+    # Put the pods back while the pending pod still fits, first those that a budget protects.
+    current_node = emptied_node
+    states = emptied_states
+    outcome = filters.outcome(states, current_node)
+    ordered = by_importance(lower_pods, filters.profile.release)
     violated = budgets.violations(ordered)
     victims: list[PodView] = []
     spared: list[PodView] = []
-    by_rule: list[PodView] = []
-    emptied = view
-    emptied_states = states
-    # Those whose eviction breaks a budget are put back first.
-    for other in sorted(ordered, key=lambda candidate: candidate.key not in violated):
-        if filters.lacks_room_beside(other, view):
+    victims_by_filter: list[PodView] = []  # those that did not simply leave too little room
+    for other in sorted(ordered, key=lambda pod: pod.key not in violated):
+        if filters.lacks_room_beside(other, current_node):
             victims.append(other)
             continue
-        fuller = view.with_pod(other)
+        fuller_node = current_node.with_pod(other)
         fuller_states = filters.after(states, node, added=(other,))
-        fuller_outcome = filters.outcome(fuller_states, fuller)
+        fuller_outcome = filters.outcome(fuller_states, fuller_node)
         if fuller_outcome <= FilterResult.NOT_CHECKED:
-            view = fuller
+            current_node = fuller_node
             states = fuller_states
             outcome = fuller_outcome
             spared.append(other)
         else:
             victims.append(other)
-            by_rule.append(other)
+            victims_by_filter.append(other)
     if not victims:
         return NodeTrace(node.name)
-    if violated:  # else they are in order
+
+    if violated:  # otherwise the victims are already in this order
         victims = by_importance(victims, filters.profile.release)
-    broken = {v.key: violated[v.key] for v in victims if v.key in violated}
-    found = PreemptionCandidate(node.name, tuple(victims), len(broken), tuple(spared), broken)
-    if not filters.profile.release.since(38) and (equals := _equally_important(victims, spared)):
-        # A pod that conflicts all alone, as for a host port, is a victim in any order.
-        certain = {v.key for v in by_rule if _conflicts(filters, emptied_states, emptied, v)}
-        by_order = (each for each in victims if each.key not in certain)
-        found = replace(found, equivalent_pods=_equally_important(by_order, equals))
+    broken = {victim.key: violated[victim.key] for victim in victims if victim.key in violated}
+    candidate = PreemptionCandidate(node.name, tuple(victims), len(broken), tuple(spared), broken)
+    # Before 1.38, the real scheduler may evict an equally important pod in place of a victim.
+    if not filters.profile.release.since(38) and (tied := _pods_as_important_as(victims, spared)):
+        # But a pod that conflicts on its own, as for a host port, is a victim in any order.
+        certain_keys = {
+            victim.key
+            for victim in victims_by_filter
+            if _conflicts(filters, emptied_states, emptied_node, victim)
+        }
+        replaceable = (victim for victim in victims if victim.key not in certain_keys)
+        candidate = replace(candidate, equivalent_pods=_pods_as_important_as(replaceable, tied))
     if outcome is FilterResult.NOT_CHECKED:
-        found = replace(
-            found, not_checked=unchecked_rules(filters.trace_with(states, view, every=True))
-        )
-    return with_rank(found, CRITERIA)
+        final_trace = filters.trace_with(states, current_node, every=True)
+        candidate = replace(candidate, not_checked=unchecked_rules(final_trace))
+    return with_rank(candidate, CRITERIA)
 
 
 def _conflicts(filters: Filters, states: States, node: NodeView, other: PodView) -> bool:
-    """Return whether the node rejects the pod once `other` is on it."""
-    after = filters.after(states, node, added=(other,))
-    return filters.outcome(after, node.with_pod(other)) > FilterResult.NOT_CHECKED
+    """Return whether the node rejects the pending pod once `other` is on the node."""
+    states_with_other = filters.after(states, node, added=(other,))
+    return filters.outcome(states_with_other, node.with_pod(other)) > FilterResult.NOT_CHECKED
 
 
 DryRun = Callable[[Filters, NodeView, DryRunBudgets], PreemptionCandidate | NodeTrace | None]
+"""A function like `dry_run`, such as one that caches its results."""
 
 
 def _latest_start(candidate: PreemptionCandidate) -> float:
@@ -212,9 +235,11 @@ def _latest_start(candidate: PreemptionCandidate) -> float:
 
     Preemption prefers the node for which this time is latest.
     """
-    highest = max(victim.priority for victim in candidate.victims)
+    highest_priority = max(victim.priority for victim in candidate.victims)
     return min(
-        start_seconds(v.pod.status.start_time) for v in candidate.victims if v.priority == highest
+        start_seconds(victim.pod.status.start_time)
+        for victim in candidate.victims
+        if victim.priority == highest_priority
     )
 
 
@@ -222,23 +247,26 @@ CRITERIA: Final = (*COMMON_CRITERIA, ("latest start of its most important victim
 """The criteria for choosing a node for preemption, in order. Upstream: pickOneNodeForPreemption."""
 
 
-def _may_outrank(best: PreemptionCandidate, start: float, filters: Filters, node: NodeView) -> bool:
-    """Return False if a dry run on the node certainly gives no better rank than `best` has.
+def _may_outrank(
+    best: PreemptionCandidate, best_start: float, filters: Filters, node: NodeView
+) -> bool:
+    """Return False if a dry run on the node certainly gives no better candidate than `best`.
 
-    `start` is the `_latest_start` of `best`.
+    This is much cheaper than a dry run. `best_start` is the `_latest_start` of `best`.
     """
-    highest = best.victims[0].priority
-    count = len(best.victims)
-    if best.violations or node.lowest_priority < highest:
+    best_priority = best.victims[0].priority
+    victim_count = len(best.victims)
+    if best.violations or node.lowest_priority < best_priority:
         return True
-    # To outrank it, the node needs fewer victims of that priority, or as many that started later.
-    pods = node.least_important if node.lowest_priority == highest else ()
-    if len(pods) >= count and node.least_important_starts[-count] > start:
+    # To win, the node needs fewer victims of that priority, or as many that started later.
+    pods = node.least_important if node.lowest_priority == best_priority else ()
+    if len(pods) >= victim_count and node.least_important_starts[-victim_count] > best_start:
         return True
     charge_work(Units.NODE_OR_POD_PASSED * len(pods))
-    for name, lack in filters.shortfalls(node, {}):
-        sizes = sorted([pod.requests.get(name, 0) for pod in pods], reverse=True)
-        if sum(sizes[: count - 1]) < lack:
+    # Fewer victims cannot be enough if even the largest pods free too little of some resource.
+    for resource, missing in filters.shortfalls(node, {}):
+        requests = sorted([pod.requests.get(resource, 0) for pod in pods], reverse=True)
+        if sum(requests[: victim_count - 1]) < missing:
             return False
     return True
 
@@ -247,16 +275,16 @@ def preempt(
     filters: Filters,
     cluster: ClusterView,
     outcomes: Mapping[str, FilterResult],
-    make: DryRun = dry_run,
+    run_on_node: DryRun = dry_run,
     *,
     with_ties: bool = True,
 ) -> Preemption:
-    """Run a preemption dry run on every node where eviction could help, and pick the best.
+    """Do a preemption dry run on every node where eviction could help, and pick the best.
 
-    `outcomes` holds the filter outcome of each node; a missing one counts as UNRESOLVABLE. `make`
-    is the function that does a dry run. Unless `with_ties` is set, nodes that cannot beat an
-    earlier one are skipped. Of the result, only the first of the best nodes is then sure to be the
-    same.
+    `outcomes` holds the filter outcome of each node; a missing one counts as UNRESOLVABLE.
+
+    Without `with_ties`, nodes that cannot beat an earlier node are skipped. The first of the best
+    nodes is then still the same, but the rest of the result may be incomplete.
     """
     pod = filters.pod
     profile = filters.profile
@@ -273,31 +301,35 @@ def preempt(
     candidates: dict[str, PreemptionCandidate] = {}
     still_rejected: dict[str, NodeTrace] = {}
     no_victims: list[str] = []
-    best: PreemptionCandidate | None = None
-    start = 0.0
-    for name in potential if with_ties else sorted(potential):
+    best: PreemptionCandidate | None = None  # tracked only in order to skip nodes
+    best_start = 0.0
+    # Tied nodes are listed by name, so in that order a later tie can be skipped.
+    names_to_try = potential if with_ties else sorted(potential)
+    for name in names_to_try:
         node = cluster.nodes[name]
-        if not with_ties and best and not _may_outrank(best, start, filters, node):
+        if not with_ties and best and not _may_outrank(best, best_start, filters, node):
             continue
-        result = make(filters, node, budgets) if node.lowest_priority < pod.priority else None
+        has_lower_pods = node.lowest_priority < pod.priority
+        result = run_on_node(filters, node, budgets) if has_lower_pods else None
         if result is None:
             no_victims.append(name)
         elif isinstance(result, PreemptionCandidate):
             candidates[name] = result
             if not with_ties and (best is None or result.rank > best.rank):
                 best = result
-                start = _latest_start(result)
+                best_start = _latest_start(result)
         else:
             still_rejected[name] = result
+
     best_nodes, decided_by = best_candidates(candidates, CRITERIA)
     unchecked = {rule for candidate in candidates.values() for rule in candidate.not_checked}
-    plugins = (
+    unmodelled = (
         profile.unmodelled_preemption_plugins if candidates else profile.unmodelled_post_filters
     )
-    sample = candidates_sought(profile, len(potential))
+    sample_size = candidates_sought(profile, len(potential))
     enabled = PREEMPTION in profile.post_filter
-    rejected = still_rejected.values() if enabled and not candidates else ()
-    failures = tuple(c for trace in rejected for c in trace.causes if isinstance(c, FilterFailed))
+    # The scheduler ignores the errors in its dry runs if it has found any candidate.
+    failures = _filter_failures(still_rejected.values()) if enabled and not candidates else ()
     return Preemption(
         eligible=True,
         tried_nodes=tuple(potential),
@@ -307,17 +339,25 @@ def preempt(
         best=best_nodes,
         decided_by=decided_by,
         enabled=enabled,
-        max_candidates=sample if sample < len(candidates) else None,
-        undecided_by=(*plugins, *sorted(unchecked.difference(plugins))),
+        max_candidates=sample_size if sample_size < len(candidates) else None,
+        undecided_by=(*unmodelled, *sorted(unchecked.difference(unmodelled))),
         stays_nominated=bool(failures),
         failures=failures,
     )
 
 
+def _filter_failures(traces: Iterable[NodeTrace]) -> tuple[FilterFailed, ...]:
+    causes = (cause for trace in traces for cause in trace.causes)
+    return tuple(cause for cause in causes if isinstance(cause, FilterFailed))
+
+
 def with_unhelpful_nodes(result: Preemption, cluster: ClusterView) -> Preemption:
-    """Add the nodes that were not tried. Only explanations need them."""
-    others = filterfalse(set(result.tried_nodes).__contains__, cluster.nodes)
-    return replace(result, not_helpful=tuple(others)) if result.eligible else result
+    """Add the nodes on which preemption was not tried, because it cannot help there.
+
+    This is a separate step because only explanations need these nodes, and simulations do not.
+    """
+    untried_nodes = filterfalse(set(result.tried_nodes).__contains__, cluster.nodes)
+    return replace(result, not_helpful=tuple(untried_nodes)) if result.eligible else result
 
 
 def candidates_sought(profile: Profile, potential: int) -> int:
@@ -327,27 +367,28 @@ def candidates_sought(profile: Profile, potential: int) -> int:
     Upstream: plugins/defaultpreemption/default_preemption.go (v1.35.4), calculateNumCandidates.
     """
     args = profile.preemption_args
-    by_share = potential * args.min_candidate_nodes_percentage // 100
-    return min(max(by_share, args.min_candidate_nodes_absolute), potential)
+    by_percentage = potential * args.min_candidate_nodes_percentage // 100
+    return min(max(by_percentage, args.min_candidate_nodes_absolute), potential)
 
 
-def _devices_text(filters: Filters, given_back: Sequence[str], release: Release) -> str:
+def _devices_text(filters: Filters, claims_to_free: Sequence[str], release: Release) -> str:
     """Return the message of the DynamicResources plugin in the PostFilter phase.
 
-    An example is "deallocation of ResourceClaim completed". `given_back` has the keys of the claims
-    that the scheduler may free.
+    An example is "deallocation of ResourceClaim completed". `claims_to_free` has the keys of the
+    claims that the scheduler may free.
     """
     devices = filters.devices
-    if devices is not None and given_back:
-        kept = {placed.key for placed in devices.placed}
-        what = "deallocation" if given_back[0] in kept else "deletion"
-        return f"{what} of ResourceClaim completed"
+    if devices is not None and claims_to_free:
+        allocated_keys = {claim.key for claim in devices.placed}
+        action = "deallocation" if claims_to_free[0] in allocated_keys else "deletion"
+        return f"{action} of ResourceClaim completed"
     if release.since(37):
         return ""
     return "no new claims to deallocate" if devices is None else "still not schedulable"
 
 
 def _preemption_text(preemption: Preemption, node_count: int, release: Release) -> str:
+    """Return the message of the DefaultPreemption plugin; empty if it has none."""
     if not preemption.eligible:
         return f"preemption: {preemption.ineligible_reason}"
     if preemption.best:
@@ -360,8 +401,8 @@ def _preemption_text(preemption: Preemption, node_count: int, release: Release) 
         )
     per_node: list[Sequence[str]] = [[NO_VICTIMS]] * len(preemption.no_victims)
     for trace in preemption.still_rejected.values():
-        first = trace.first
-        per_node.append(texts_of(first, release) if first is not None else [])
+        verdict = trace.first
+        per_node.append(texts_of(verdict, release) if verdict is not None else [])
     return f"preemption: {fit_error(node_count, per_node=per_node, absent=[NOT_HELPFUL])}"
 
 
@@ -374,14 +415,16 @@ def post_filter_message(filters: Filters, preemption: Preemption, node_count: in
     reasons: list[str] = []
     for plugin in filters.profile.post_filter:
         if plugin == DYNAMIC_RESOURCES:
-            if not release.enabled("DynamicResourceAllocation"):  # but the profile names the plugin
+            # A profile can name the plugin although its feature gate is off.
+            if not release.enabled("DynamicResourceAllocation"):
                 reasons.append("plugin disabled")
                 continue
-            # Without the state that its PreFilter leaves, its PostFilter fails with this text.
+            # The plugin's PostFilter fails with this text if its PreFilter has left no state.
             if not filters.devices_prepared:
                 return "not found"
             text = _devices_text(filters, preemption.claims_to_deallocate, release)
-            reasons += [text] if text else []
+            if text:
+                reasons.append(text)
         elif plugin == PREEMPTION:
             if preemption.error:
                 return f"preemption: {preemption.error}"

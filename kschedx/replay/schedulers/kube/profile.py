@@ -1,5 +1,9 @@
 """Scheduler profiles, which set the plugins that run for a pod, their order and their weights.
 
+`build_profile` merges a profile from the scheduler's configuration with the default plugins of
+the Kubernetes release. A plugin or extender that kschedx does not implement is "unmodelled". The
+profile records at which extension points it runs, so that answers can say what was not checked.
+
 Upstream: pkg/scheduler/apis/config/v1/default_plugins.go, framework/runtime/framework.go
 (v1.35.4), expandMultiPointPlugins, getScoreWeights.
 Differences: only the extension points up to PostFilter and Score are replayed. Custom plugins at
@@ -65,23 +69,26 @@ _BY_NAME: Final[Mapping[str, Any]] = {plugin.name: plugin for plugin in PLUGINS}
 PREEMPTION: Final = "DefaultPreemption"
 DYNAMIC_RESOURCES: Final = "DynamicResources"
 FIT: Final = "NodeResourcesFit"
-_WITHOUT_VERDICT: Final = frozenset(
+_OTHER_KNOWN_PLUGINS: Final = frozenset(
     {"PrioritySort", "DefaultBinder", "DeferredPodScheduling", PREEMPTION}
 )
-"""Upstream plugins that neither reject nor score a node for a pod that has none yet."""
+"""Upstream plugins that are not in `PLUGINS`, but do not count as unmodelled.
 
-_REJECTING: Final = ("preFilter", "filter")
-_SCORING: Final = ("preScore", "score")
-_REFUSING: Final = ("preEnqueue", *_REJECTING, "reserve", "permit", "preBind")
+They neither reject nor score a node for a pod that has no node yet.
+"""
+
+_FILTER_POINTS: Final = ("preFilter", "filter")
+_SCORE_POINTS: Final = ("preScore", "score")
+_REFUSAL_POINTS: Final = ("preEnqueue", *_FILTER_POINTS, "reserve", "permit", "preBind")
 """Extension points at which a plugin can reject a pod, such as "filter" or "permit"."""
-_EVICTING: Final = ("preEnqueue", *_REJECTING, "postFilter", "preempt")
+_PREEMPTION_POINTS: Final = ("preEnqueue", *_FILTER_POINTS, "postFilter", "preempt")
 """Extension points that affect which pods preemption evicts.
 
 "preempt" is not a plugin extension point; it stands for an extender's preemption call.
 """
-_ORDERING: Final = "queueSort"
+_QUEUE_SORT_POINT: Final = "queueSort"
 
-_WEIGHTS: Final[Mapping[str, int]] = {
+_DEFAULT_WEIGHTS: Final[Mapping[str, int]] = {
     "TaintToleration": 3,
     "NodeAffinity": 2,
     "NodeResourcesFit": 1,
@@ -91,11 +98,13 @@ _WEIGHTS: Final[Mapping[str, int]] = {
     "NodeResourcesBalancedAllocation": 1,
     "ImageLocality": 1,
 }
+"""The score weights of upstream's default profile."""
 
 
 def default_plugins(release: Release) -> tuple[tuple[str, int], ...]:
     """Return the default MultiPoint plugins in order, as (name, weight or 0 if not set)."""
     names = [plugin.name for plugin in PLUGINS]
+    # These three are not in `PLUGINS`, and go to their places in upstream's list.
     names.insert(1, "PrioritySort")
     names.insert(names.index("NodeResourcesBalancedAllocation"), PREEMPTION)
     names.insert(names.index("NodeDeclaredFeatures"), "DefaultBinder")
@@ -104,9 +113,10 @@ def default_plugins(release: Release) -> tuple[tuple[str, int], ...]:
     if not release.enabled("NodeDeclaredFeatures"):
         names.remove("NodeDeclaredFeatures")
     if release.minor >= 37:
-        unschedulable = names.index("NodeUnschedulable")
-        names[unschedulable : unschedulable + 2] = ["NodeName", "NodeUnschedulable"]
-    return tuple((name, _WEIGHTS.get(name, 0)) for name in names)
+        # From 1.37 on, these two neighbours run in the opposite order.
+        index = names.index("NodeUnschedulable")
+        names[index : index + 2] = ["NodeName", "NodeUnschedulable"]
+    return tuple((name, _DEFAULT_WEIGHTS.get(name, 0)) for name in names)
 
 
 class Profile(Record):
@@ -120,6 +130,7 @@ class Profile(Record):
     post_filter: tuple[str, ...]
     pre_score: tuple[ScorePlugin, ...]
     score: tuple[tuple[ScorePlugin, int], ...]
+    """The score plugins, each with its weight."""
     unknown: Mapping[str, frozenset[str]] = field(default_factory=dict)
     """A map from each unmodelled plugin or extender to the extension points it affects."""
     percentage_of_nodes_to_score: int | None = None
@@ -127,7 +138,12 @@ class Profile(Record):
     preemption_args: DefaultPreemptionArgs = field(default_factory=DefaultPreemptionArgs)
 
     def unmodelled_at(self, *points: str) -> tuple[str, ...]:
-        return tuple(name for name, at in self.unknown.items() if not at.isdisjoint(points))
+        """Return the unmodelled plugins and extenders that run at any of these extension points."""
+        return tuple(
+            name
+            for name, plugin_points in self.unknown.items()
+            if not plugin_points.isdisjoint(points)
+        )
 
     def reads(self, pod: PodView) -> Reads:
         """Return whether the profile's plugins read the whole pod, or just namespace and `spec`.
@@ -143,12 +159,14 @@ class Profile(Record):
 
         They may reject the pod, score nodes or change which pods preemption evicts.
         """
-        return self.unmodelled_at(*_REFUSING, *_EVICTING, *_SCORING)
+        return self.unmodelled_at(*_REFUSAL_POINTS, *_PREEMPTION_POINTS, *_SCORE_POINTS)
 
     @property
     def not_modelled_in_simulation(self) -> tuple[str, ...]:
         """Unmodelled plugins and extenders that affect a simulation of several pods."""
-        return self.unmodelled_at(*_REFUSING, *_EVICTING, *_SCORING, _ORDERING)
+        return self.unmodelled_at(
+            *_REFUSAL_POINTS, *_PREEMPTION_POINTS, *_SCORE_POINTS, _QUEUE_SORT_POINT
+        )
 
     @property
     def unmodelled_filters(self) -> tuple[str, ...]:
@@ -156,16 +174,16 @@ class Profile(Record):
 
         If there are any, kschedx cannot be sure that a pod fits any node.
         """
-        return self.unmodelled_at(*_REJECTING)
+        return self.unmodelled_at(*_FILTER_POINTS)
 
     @property
     def may_refuse(self) -> tuple[str, ...]:
         """Unmodelled plugins and extenders that could reject a pod even if it fits a node."""
-        return self.unmodelled_at(*_REFUSING)
+        return self.unmodelled_at(*_REFUSAL_POINTS)
 
     @property
     def unmodelled_preemption_plugins(self) -> tuple[str, ...]:
-        return self.unmodelled_at(*_EVICTING)
+        return self.unmodelled_at(*_PREEMPTION_POINTS)
 
     @property
     def unmodelled_post_filters(self) -> tuple[str, ...]:
@@ -175,15 +193,16 @@ class Profile(Record):
     @property
     def scores_known(self) -> bool:
         """Whether all scoring is modelled. If it is not, any feasible node may win."""
-        return not self.unmodelled_at(*_SCORING)
+        return not self.unmodelled_at(*_SCORE_POINTS)
 
 
-def _merge(default: PluginSet, custom: PluginSet) -> PluginSet:
+def _merge_plugin_sets(default: PluginSet, custom: PluginSet) -> PluginSet:
     """Merge the configured plugins into the default ones. Upstream: mergePluginSet."""
     disabled = {*custom.disabled, *default.disabled}
     custom_weights = dict(custom.enabled)
     enabled: list[tuple[str, int]] = []
     replaced: set[str] = set()
+    # A default plugin that is also configured keeps its place, but takes the configured weight.
     if "*" not in disabled:
         for name, weight in default.enabled:
             if name in disabled:
@@ -195,17 +214,21 @@ def _merge(default: PluginSet, custom: PluginSet) -> PluginSet:
     return PluginSet(tuple(enabled), tuple(sorted(disabled)))
 
 
-def _expand(point: PluginSet, multi_point: PluginSet, serving: frozenset[str]) -> tuple[str, ...]:
+def _expand_multi_point(
+    point: PluginSet, multi_point: PluginSet, implementers: frozenset[str]
+) -> tuple[str, ...]:
     """Return the plugins of one extension point, including those enabled through MultiPoint.
 
     The order is: plugins listed in both `point` and `multi_point`, plugins only in `multi_point`,
-    plugins only in `point`. `serving` names the plugins that implement the extension point.
+    plugins only in `point`. `implementers` names the plugins that implement the extension point.
     """
     enabled = [name for name, _ in point.enabled]
     if "*" in point.disabled:
         return tuple(enabled)
     inherited = [
-        name for name, _ in multi_point.enabled if name in serving and name not in point.disabled
+        name
+        for name, _ in multi_point.enabled
+        if name in implementers and name not in point.disabled
     ]
     overrides = [name for name in enabled if name in inherited]
     additions = [name for name in enabled if name not in inherited]
@@ -213,38 +236,52 @@ def _expand(point: PluginSet, multi_point: PluginSet, serving: frozenset[str]) -
 
 
 def _plugins_by_point(plugins: Mapping[str, Any], release: Release) -> dict[str, frozenset[str]]:
-    items = plugins.items()
+    """Return for each replayed extension point the names of the `plugins` that implement it."""
     minor = release.minor
+    filters = {name: plugin for name, plugin in plugins.items() if isinstance(plugin, FilterPlugin)}
+    scorers = {name: plugin for name, plugin in plugins.items() if isinstance(plugin, ScorePlugin)}
     return {
-        "preEnqueue": frozenset(n for n, p in items if isinstance(p, PreEnqueuePlugin)),
+        "preEnqueue": frozenset(
+            name for name, plugin in plugins.items() if isinstance(plugin, PreEnqueuePlugin)
+        ),
         "preFilter": frozenset(
-            n
-            for n, p in items
-            if isinstance(p, FilterPlugin) and p.has_prefilter and minor >= p.prefilter_since
+            name
+            for name, plugin in filters.items()
+            if plugin.has_prefilter and minor >= plugin.prefilter_since
         ),
-        "filter": frozenset(n for n, p in items if isinstance(p, FilterPlugin)),
+        "filter": frozenset(filters),
         "postFilter": frozenset({PREEMPTION, DYNAMIC_RESOURCES}),
-        "preScore": frozenset(n for n, p in items if isinstance(p, ScorePlugin) and p.has_prescore),
-        "score": frozenset(
-            n for n, p in items if isinstance(p, ScorePlugin) and minor >= p.score_since
-        ),
+        "preScore": frozenset(name for name, plugin in scorers.items() if plugin.has_prescore),
+        "score": frozenset(name for name, plugin in scorers.items() if minor >= plugin.score_since),
     }
+
+
+def _enabled_anywhere(points: Mapping[str, PluginSet], multi_point: PluginSet) -> list[str]:
+    """Return the names of the plugins that are enabled at any extension point, each once."""
+    plugin_sets = (multi_point, *points.values())
+    return list(dict.fromkeys(name for plugin_set in plugin_sets for name, _ in plugin_set.enabled))
 
 
 def _unmodelled_plugins(
     points: Mapping[str, PluginSet], multi_point: PluginSet
 ) -> dict[str, frozenset[str]]:
-    enabled = [name for part in (multi_point, *points.values()) for name, _ in part.enabled]
-    names = [name for name in enabled if name not in _BY_NAME and name not in _WITHOUT_VERDICT]
-    # It may implement every point: under MultiPoint it counts unless a point disables it.
-    runs = {
-        point: _expand(plugin_set, multi_point, frozenset(names))
+    """Return each enabled plugin that is not modelled, with the extension points it may run at."""
+    enabled = _enabled_anywhere(points, multi_point)
+    names = [name for name in enabled if name not in _BY_NAME and name not in _OTHER_KNOWN_PLUGINS]
+    # An unknown plugin may implement every extension point. So if MultiPoint enables it, it is
+    # taken to run at each point that does not disable it.
+    plugins_at = {
+        point: _expand_multi_point(plugin_set, multi_point, frozenset(names))
         for point, plugin_set in points.items()
     }
-    return {name: frozenset(point for point in points if name in runs[point]) for name in names}
+    return {
+        name: frozenset(point for point in points if name in plugins_at[point]) for name in names
+    }
 
 
-def _with_ignored(spec: ProfileSpec, extenders: Sequence[Extender]) -> ProfileSpec:
+def _with_extender_resources_ignored(
+    spec: ProfileSpec, extenders: Sequence[Extender]
+) -> ProfileSpec:
     """Make NodeResourcesFit ignore the resources that extenders manage.
 
     Upstream: buildExtenders.
@@ -265,9 +302,10 @@ def assumed_profile(other: KubeBasedName, release: Release) -> Profile:
     ignored = {FIT: {"ignoredResources": list(other.known.ignored_resources)}}
     unknown = {UNKNOWN_SCORING: frozenset({"score"})}
     if not other.runs:
+        # Listing it at "reserve" means that the pod may be refused even where it fits.
         unknown["a scheduler that has tried none of its pods"] = frozenset({"reserve"})
     elif other.known.may_reject:
-        # Not as a filter: then no node would be known to fit, and no fix could be tested.
+        # Listed as a filter, it would leave no node known to fit, and no fix could be tested.
         unknown["a plugin that its scheduler adds"] = frozenset({"reserve"})
     return replace(build_profile(ProfileSpec(other.name, args=ignored), release), unknown=unknown)
 
@@ -279,22 +317,22 @@ def build_profile(
 
     Raises KschedxError for invalid plugin arguments.
     """
-    spec = _with_ignored(spec, extenders)
-    multi_point = _merge(PluginSet(default_plugins(release)), spec.point("multiPoint"))
-    points = {
-        point: spec.point(point)
-        for point in (*_plugins_by_point({}, release), "reserve", "permit", "preBind", _ORDERING)
-    }
-    wanted = dict.fromkeys(
-        name for part in (multi_point, *points.values()) for name, _ in part.enabled
-    )
+    spec = _with_extender_resources_ignored(spec, extenders)
+    multi_point = _merge_plugin_sets(PluginSet(default_plugins(release)), spec.point("multiPoint"))
+    replayed_points = _plugins_by_point({}, release).keys()
+    # The further points are read only to find the unmodelled plugins there.
+    point_names = (*replayed_points, "reserve", "permit", "preBind", _QUEUE_SORT_POINT)
+    points = {point: spec.point(point) for point in point_names}
     plugins = {
         name: _BY_NAME[name].from_args(spec.args.get(name, {}), release)
-        for name in wanted
+        for name in _enabled_anywhere(points, multi_point)
         if name in _BY_NAME
     }
-    serving = _plugins_by_point(plugins, release)
-    order = {point: _expand(points[point], multi_point, serving[point]) for point in serving}
+    order = {
+        point: _expand_multi_point(points[point], multi_point, implementers)
+        for point, implementers in _plugins_by_point(plugins, release).items()
+    }
+    # A weight at the Score point overrides that under MultiPoint. An unset weight means 1.
     weights: dict[str, int] = {}
     for name, weight in (*points["score"].enabled, *multi_point.enabled):
         weights.setdefault(name, weight or 1)
@@ -305,20 +343,20 @@ def build_profile(
     ):
         raise unusable_args(PREEMPTION, "one of the minimums must be above 0")
 
-    def chosen(point: str) -> tuple[Any, ...]:
+    def plugins_at(point: str) -> tuple[Any, ...]:
         return tuple(plugins[name] for name in order[point] if name in plugins)
 
+    extender_points = {extender.name: extender.points for extender in extenders}
     return Profile(
         scheduler_name=spec.scheduler_name,
         release=release,
-        pre_enqueue=chosen("preEnqueue"),
-        pre_filter=chosen("preFilter"),
-        filter=chosen("filter"),
+        pre_enqueue=plugins_at("preEnqueue"),
+        pre_filter=plugins_at("preFilter"),
+        filter=plugins_at("filter"),
         post_filter=order["postFilter"],
-        pre_score=chosen("preScore"),
-        score=tuple((plugin, weights[plugin.name]) for plugin in chosen("score")),
-        unknown=_unmodelled_plugins(points, multi_point)
-        | {hook.name: hook.points for hook in extenders},
+        pre_score=plugins_at("preScore"),
+        score=tuple((plugin, weights[plugin.name]) for plugin in plugins_at("score")),
+        unknown=_unmodelled_plugins(points, multi_point) | extender_points,
         percentage_of_nodes_to_score=spec.percentage_of_nodes_to_score,
         preemption_args=preemption_args,
     )

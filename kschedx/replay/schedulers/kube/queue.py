@@ -1,4 +1,9 @@
-"""kube-scheduler's priority queue, with back-off and with retries driven by queueing hints.
+"""kube-scheduler's scheduling queue, which decides when a Pending pod is tried again.
+
+In a simulated rollout or drain, that decides which pod gets the room that becomes free. A rejected
+pod waits until an event may help it, which the plugins' "queueing hints" tell, or until a timeout.
+It then backs off for up to 10 s since its last attempt, and becomes active. The base class has the
+active and the unschedulable pods, and `SimulatedQueue` documents the public methods.
 
 Upstream: pkg/scheduler/backend/queue/{scheduling,active,backoff}_queue.go (v1.30.14 to v1.37.2).
 Differences: an attempt takes no time, so that no event arrives during one. Errors back off like
@@ -23,6 +28,7 @@ from kschedx.replay.schedulers.kube.queueing_hints import (
 )
 from kschedx.replay.schedulers.shared.priority_queue import PriorityQueue, SortedPods, SortKey
 
+# The defaults of podInitialBackoffSeconds and podMaxBackoffSeconds.
 INITIAL_BACKOFF_SECONDS: Final = 1
 MAX_BACKOFF_SECONDS: Final = 10
 
@@ -31,11 +37,12 @@ class SchedulingQueue(PriorityQueue):
     """The queue of one simulated kube-scheduler. It is mutable and belongs to one simulation."""
 
     flush_after_seconds: ClassVar[int] = 300
+    """An unschedulable pod is retried after this long, even if no event may have helped it."""
 
     def __init__(self, release: Release, rank: Rank = lambda pod: 0) -> None:
         super().__init__(rank)
         self.release = release
-        self._pops_early = release.enabled("SchedulerPopFromBackoffQ")
+        self._pops_from_backoff = release.enabled("SchedulerPopFromBackoffQ")
         self._backoff = SortedPods()
         self._flushed_at: Seconds | None = None
         """The last time at which pods were moved from the back-off queue to the active queue."""
@@ -44,11 +51,12 @@ class SchedulingQueue(PriorityQueue):
         return *super()._sub_queues(), self._backoff
 
     def _back_off(self, entry: QueuedPod) -> None:
+        """Put an entry in the back-off queue, which is sorted by the end of the back-off."""
         self._backoff.add(entry, (self.expiry(entry), *self._sort_key(entry)))
 
     def update(self, pod: PodView) -> None:
         super().update(pod)
-        if pod.key in self._backoff:
+        if pod.key in self._backoff:  # the updated entry is not in the sort order yet
             self._back_off(self._backoff[pod.key])
 
     def _take(self, entry: QueuedPod) -> None:
@@ -60,11 +68,12 @@ class SchedulingQueue(PriorityQueue):
         super().expire_backoffs()
         self._age(self._backoff)
         self._flushed_at = None
-        for entry in list(self._backoff.values()):
+        for entry in list(self._backoff.values()):  # sort them by their new times
             self._back_off(entry)
 
     def restart_backoff(self, key: str, now: Seconds) -> None:
         entry = self._active.pop(key, None) or self._backoff[key]
+        # The back-off doubles with each attempt, so this many attempts surely give the longest.
         self._back_off(replace(entry, timestamp=now, attempts=MAX_BACKOFF_SECONDS))
 
     @property
@@ -78,8 +87,8 @@ class SchedulingQueue(PriorityQueue):
 
     def peek(self) -> QueuedPod | None:
         first = super().peek()
-        # With an empty active queue, pods are retried before their back-off ends.
-        return self._backoff.first() if first is None and self._pops_early else first
+        # With SchedulerPopFromBackoffQ, an idle scheduler does not wait for a back-off to end.
+        return self._backoff.first() if first is None and self._pops_from_backoff else first
 
     def due(self) -> Iterable[QueuedPod]:
         return chain(super().due(), self._backoff.values())
@@ -88,14 +97,17 @@ class SchedulingQueue(PriorityQueue):
         """Return the time at which the pod's back-off ends. Upstream: getBackoffTime."""
         if entry.attempts == 0:
             return entry.timestamp
-        doubled: int = INITIAL_BACKOFF_SECONDS << min(entry.attempts - 1, 8)
-        end = entry.timestamp + min(doubled, MAX_BACKOFF_SECONDS)
+        doublings = min(entry.attempts - 1, 8)  # 8 is well beyond the maximum back-off
+        duration: int = INITIAL_BACKOFF_SECONDS << doublings
+        end = entry.timestamp + min(duration, MAX_BACKOFF_SECONDS)
+        # From 1.33 on, the scheduler rounds the end of a back-off down to a whole second.
         return math.floor(end) if self.release.minor >= 33 else end
 
-    def _backs_off(self, entry: QueuedPod, now: Seconds) -> bool:
+    def _is_backing_off(self, entry: QueuedPod, now: Seconds) -> bool:
         if entry.attempts == 0:
             return False
         if self.release.minor >= 33:
+            # The back-off lasts until the whole second in which it ends is over.
             return self.expiry(entry) >= math.floor(now)
         return self.expiry(entry) > now
 
@@ -116,7 +128,8 @@ class SchedulingQueue(PriorityQueue):
             self.flush_backoff(now)
         if self.peek() is None:
             return
-        for entry, plugins in (self._active or self._backoff).take_while(rejected_by):
+        next_sub_queue = self._active or self._backoff
+        for entry, plugins in next_sub_queue.take_while(rejected_by):
             failed = QueuedPod(entry.pod, now, self._next_sequence(), entry.attempts + 1, plugins)
             self._unschedulable[entry.pod.key] = failed
 
@@ -131,36 +144,48 @@ class SchedulingQueue(PriorityQueue):
         charge_work(Units.NODE_OR_POD_PASSED * len(entries))
         if isinstance(event, NodeEvent):
             return self._requeued_by_node(event, entries)
+        # Only the plugins that have registered for this kind of event can requeue a pod. Some
+        # always do so. The others have a queueing hint that looks at the event.
         registered = REGISTERED[event.change]
-        always = registered & ALWAYS_REQUEUE
-        return [
-            entry
-            for entry in entries
-            if not registered.isdisjoint(plugins := entry.rejected_by)
-            and (not always.isdisjoint(plugins) or wakes(plugins, event, entry.pod, release))
-        ]
+        unconditional = registered & ALWAYS_REQUEUE
+        requeued = []
+        for entry in entries:
+            plugins = entry.rejected_by
+            if registered.isdisjoint(plugins):
+                continue
+            if not unconditional.isdisjoint(plugins) or wakes(plugins, event, entry.pod, release):
+                requeued.append(entry)
+        return requeued
 
     def _requeued_by_node(
         self, event: NodeEvent, entries: Iterable[QueuedPod]
     ) -> Iterator[QueuedPod]:
-        known: dict[object, bool] = {}  # the new pods of a workload share one spec
+        """Yield the pods that a new, changed or deleted node may make schedulable."""
+        # The new pods of a workload share one spec object, so the hints run only once for them.
+        cache: dict[object, bool] = {}
         for entry in entries:
-            if (key := (entry.rejected_by, id(entry.pod.pod.spec))) not in known:
-                known[key] = wakes_after_node_change(key[0], event, entry.pod, self.release)
-            if known[key]:
+            plugins = entry.rejected_by
+            key = plugins, id(entry.pod.pod.spec)
+            if key not in cache:
+                cache[key] = wakes_after_node_change(plugins, event, entry.pod, self.release)
+            if cache[key]:
                 yield entry
 
     def _retry(self, woken: Iterable[tuple[SortKey, QueuedPod]], now: Seconds) -> None:
-        timestamp = attempts = end = None
-        for place, entry in woken:
-            if entry.timestamp != timestamp or entry.attempts != attempts:  # most failed together
+        """Make each requeued pod active, or let it wait for the end of its back-off first."""
+        timestamp: Seconds | None = None
+        attempts: int | None = None
+        backoff_end: Seconds | None = None
+        for sort_key, entry in woken:
+            # Most pods have failed together with the previous one, and have the same back-off.
+            if entry.timestamp != timestamp or entry.attempts != attempts:
                 timestamp = entry.timestamp
                 attempts = entry.attempts
-                end = self.expiry(entry) if self._backs_off(entry, now) else None
-            if end is None:
-                self._active.add(entry, place)
+                backoff_end = self.expiry(entry) if self._is_backing_off(entry, now) else None
+            if backoff_end is None:
+                self._active.add(entry, sort_key)
             else:
-                self._backoff.add(entry, (end, *place))
+                self._backoff.add(entry, (backoff_end, *sort_key))
 
     def requeue(self, key: str, now: Seconds) -> None:
         """Requeue an unschedulable pod because the pod itself was updated. Upstream: Update."""
@@ -173,7 +198,7 @@ class SchedulingQueue(PriorityQueue):
 
         Upstream: flushBackoffQCompleted.
         """
-        while (entry := self._backoff.first()) is not None and not self._backs_off(entry, now):
+        while (entry := self._backoff.first()) is not None and not self._is_backing_off(entry, now):
             del self._backoff[entry.pod.key]
             self._activate(entry)
         self._flushed_at = now
