@@ -1,8 +1,12 @@
-"""The conditions that compare several remedies. Each says whether a candidate is not called for.
+"""Conditions under which a possible fix is unsuitable, mostly because a better one exists.
 
-A condition of a single remedy is in its module.
+For example, kschedx does not advise buying a node if correcting a misspelt label works. Each public
+function is the condition of one rule in `rules.py`, and returns True if the candidate (a possible
+fix) is to be shown only with --details. `problem.others` holds the candidates to compare it with.
+A condition that concerns only one kind of fix is in that kind's module under `remedies/`.
 """
 
+from collections.abc import Iterator
 from typing import Final
 
 from kschedx.advice.candidate import Candidate
@@ -13,80 +17,115 @@ from kschedx.advice.edits.placement import AddToleration, DropNodeAffinity, Wide
 from kschedx.advice.edits.rollback import TakeBack
 from kschedx.advice.order import corrects_mistake
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.advice.trials.culprit import (
-    takes_back,
-)
+from kschedx.advice.trials.culprit import takes_back
 from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.diagnosis.explain.history.change import ChangeCode
+from kschedx.model.api.node import Node, Taint
 from kschedx.model.cluster.node_kinds import is_control_plane
+from kschedx.model.cluster.views import ClusterView
 
 _CORRECTIONS: Final = (RemedyKind.CORRECT_VALUE, RemedyKind.ADD_TOLERATION)
 
 
 def is_needless(candidate: Candidate, problem: ProblemFacts) -> bool:
-    """Return whether it changes anything, although waiting is enough."""
+    """Return whether the candidate is unnecessary, because the problem ends by itself.
+
+    That holds only for simulated candidates that do not repair the cause.
+    """
     return problem.ends_by_waiting and candidate.replayed and not candidate.repairs_cause
 
 
 def uses_reserved_nodes(candidate: Candidate, problem: ProblemFacts) -> bool:
-    """Return whether it borrows nodes, or labels a tainted one although an open one would do."""
+    """Return whether the candidate puts the pod on nodes that are reserved for others.
+
+    Labelling a tainted node counts too, if another candidate works with labels alone.
+    """
     if candidate.remedy_kind is RemedyKind.BORROW_NODES:
         return True
-    opens = not {AddToleration.code, RemoveTaint.code}.isdisjoint(candidate.codes)
-    return opens and LabelNode.code in candidate.codes and any(map(_only_labels, problem.others))
+    bypasses_taint = not {AddToleration.code, RemoveTaint.code}.isdisjoint(candidate.codes)
+    labels_tainted_node = bypasses_taint and LabelNode.code in candidate.codes
+    return labels_tainted_node and any(map(_works_with_labels_alone, problem.others))
 
 
-def _only_labels(candidate: Candidate) -> bool:
+def _works_with_labels_alone(candidate: Candidate) -> bool:
+    """Return whether the candidate solves the whole problem just by labelling nodes."""
     opens_node = candidate.complete and candidate.remedy_kind is RemedyKind.OPEN_NODE
     return opens_node and set(candidate.codes) == {LabelNode.code}
 
 
 def ignores_correction(candidate: Candidate, problem: ProblemFacts) -> bool:
-    """Return whether it buys a machine or drops a rule, although a correction works."""
-    gives_up = candidate.remedy_kind is RemedyKind.RELAX_RULE or AddNode.code in candidate.codes
-    if not gives_up or candidate.repairs_cause or takes_back(candidate, problem):
+    """Return whether the candidate adds a node or relaxes a rule, although a correction works.
+
+    A correction is another candidate that mends a wrong value, or adds a missing toleration or
+    node label.
+    """
+    is_costly = candidate.remedy_kind is RemedyKind.RELAX_RULE or AddNode.code in candidate.codes
+    if not is_costly or candidate.repairs_cause or takes_back(candidate, problem):
         return False
     # Dropping an affinity accepts every value that widening it would.
-    alike = problem.others if DropNodeAffinity.code in candidate.codes else [candidate]
-    widens = any(WidenNodeAffinity.code in each.codes for each in alike)
+    compared = problem.others if DropNodeAffinity.code in candidate.codes else [candidate]
+    accepts_excluded_value = any(WidenNodeAffinity.code in other.codes for other in compared)
     for other in problem.others:
-        if _enters_closed_nodes(other.edits[0], problem):
+        if _tolerates_deliberate_taint(other.edits[0], problem):
             continue
         restores_label = other.remedy_kind is RemedyKind.OPEN_NODE and other.repairs_cause
         if other.complete and (other.remedy_kind in _CORRECTIONS or restores_label):
             return True
-        # The label is missing if others wait for it too. It also spares a value that was left out.
-        if _only_labels(other) and (other.other_placed_count or widens):
+        # A new label counts as a correction if it also places the pods of other workloads, or if
+        # it keeps the pod away from a label value that its affinity leaves out.
+        if _works_with_labels_alone(other) and (other.other_placed_count or accepts_excluded_value):
             return True
     return False
 
 
-def _enters_closed_nodes(edit: Edit, problem: ProblemFacts) -> bool:
-    """Return whether it tolerates a new taint or the control plane's, which corrects nothing."""
+def _tolerates_deliberate_taint(edit: Edit, problem: ProblemFacts) -> bool:
+    """Return whether the edit tolerates a newly added taint, or a taint of the control plane.
+
+    Such a taint is meant to keep pods away, so the missing toleration is not a mistake.
+    """
     if not (isinstance(edit, AddToleration) and problem.evidence and problem.cluster):
         return False
     if problem.culprit and any(c.code is ChangeCode.TAINTED for c in problem.culprit.changes):
         return True
-    today, then = (
-        [view.node for view in cluster.nodes.values() if edit.taint in view.node.spec.taints]
-        for cluster in (problem.cluster, problem.evidence.cluster)
-    )
-    return bool(then) and (not today or all(map(is_control_plane, today)))
+    tainted_now = _nodes_with_taint(edit.taint, problem.cluster)
+    # If the problem is with a planned change, the evidence has the cluster after that change.
+    tainted_in_evidence = _nodes_with_taint(edit.taint, problem.evidence.cluster)
+    if not tainted_in_evidence:
+        return False
+    return not tainted_now or all(map(is_control_plane, tainted_now))
+
+
+def _nodes_with_taint(taint: Taint, cluster: ClusterView) -> list[Node]:
+    return [view.node for view in cluster.nodes.values() if taint in view.node.spec.taints]
 
 
 def gives_up_change(candidate: Candidate, problem: ProblemFacts) -> bool:
-    """Return whether it takes back what the user wants, although another fix makes that work."""
-    working = [each for each in problem.others if each.complete and not each.rule]
+    """Return whether the candidate undoes the user's change, although another fix makes it work."""
+    working = list(_working_candidates(problem))
     if isinstance(candidate.edits[0], TakeBack):
-        others = (each for each in working if not isinstance(each.edits[0], TakeBack))
-        return any(not (e.drawbacks or e.still_at_risk or any(e.losses())) for e in others)
-    has_way = any(each.keeps_purpose and not each.drawbacks for each in working)
-    return problem.is_refusal and has_way and corrects_mistake(candidate)
+        alternatives = (other for other in working if not isinstance(other.edits[0], TakeBack))
+        return any(
+            not (other.drawbacks or other.still_at_risk or any(other.losses()))
+            for other in alternatives
+        )
+    # The API server refuses the change, but another fix may still achieve what the user meant.
+    can_keep_purpose = any(other.keeps_purpose and not other.drawbacks for other in working)
+    return problem.is_refusal and can_keep_purpose and corrects_mistake(candidate)
 
 
 def gives_up_workload(candidate: Candidate, problem: ProblemFacts) -> bool:
-    """Return whether it ends the problem by giving up the workload, although another fix works."""
+    """Return whether the candidate sacrifices the workload, although another fix works.
+
+    Examples are removing the workload, and taking its pods off the host network.
+    """
     if not any(edit.defeats_workload for edit in candidate.all_edits):
         return False
-    working = (each for each in problem.others if each.complete and not each.rule)
-    return any(not any(edit.defeats_workload for edit in each.edits) for each in working)
+    for other in _working_candidates(problem):
+        if not any(edit.defeats_workload for edit in other.edits):
+            return True
+    return False
+
+
+def _working_candidates(problem: ProblemFacts) -> Iterator[Candidate]:
+    """Yield the candidates that solve the whole problem, and have broken no rule so far."""
+    return (other for other in problem.others if other.complete and not other.rule)

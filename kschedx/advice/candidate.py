@@ -1,4 +1,9 @@
-"""Candidate: edits that may solve a problem, on their way through the pipeline, without words."""
+"""A possible fix before it has been judged, and the steps with which a user would make it.
+
+A candidate is a set of edits (single changes to a pod or the cluster), such as "lower the cpu
+request and tolerate a taint". Remedies propose candidates, and `pipeline.py` judges and orders
+them. Those that remain get their text for the user, and each becomes a `Fix`.
+"""
 
 from collections.abc import Sequence
 from typing import Self
@@ -19,21 +24,26 @@ from kschedx.model.snapshot.unknown_fields import has_placeholder
 
 
 class Candidate(FixFacts):
-    """Edits that a remedy has proposed. Only a candidate meets the rules, the order and the cut."""
+    """Edits that may solve a problem, with what their simulation has shown so far.
+
+    The rules and the order of fixes apply only to candidates, and never to a finished `Fix`.
+    """
 
     context: Wording | None = None
-    """The pod and the cluster for its words, if they are not those of the whole problem."""
+    """The pod and the cluster with which to describe the edits; None for those of the problem."""
     parts: tuple["Candidate", ...] = ()
-    """The same edits of the other workloads that have the same cause, with their own steps."""
+    """For each other workload that has the same cause, a candidate with the same edits."""
     helm_arguments: tuple[str, ...] = ()
-    """The arguments that make it if they are added to the user's helm command."""
+    """The arguments that make the fix if they are added to the user's helm command."""
 
     @classmethod
     def of_manual_step(cls, step: ManualStep) -> Self:
-        """Return one step that cannot be simulated, such as installing a driver."""
+        """Return a candidate for a step that cannot be simulated, such as installing a driver."""
         if has_placeholder(f"{step.command} {step.confirm}"):
+            # The commands lack the name of an object, and so cannot be run.
             step = replace(step, command="", confirm="")
         if step.loses_data:
+            # Users paste commands, so no printed command may delete data.
             notes = *step.notes, LOSES_DATA
             step = replace(step, command="", until="", deleted_pods=(), notes=notes)
         return cls(
@@ -46,49 +56,67 @@ class Candidate(FixFacts):
 
 
 def steps_for_edits(edits: Sequence[Edit], pod: Pod, cluster: ClusterView) -> tuple[Step, ...]:
-    """Return the steps that make the edits, in order.
+    """Return the steps with which a user makes the edits for a pending pod, in order.
 
-    The patch of each step assumes that the earlier steps have been made.
+    The patch of each step assumes that the earlier steps have been made. A last step deletes the
+    pending pods if their controller would not replace them.
     """
-    made = []
-    waiting = pod
+    steps = []
+    edited_pod = pod
     for edit in edits:
-        made.append(edit.linked_step(pod, cluster))
+        step = edit.linked_step(edited_pod, cluster)
+        steps.append(step)
         if isinstance(edit, PodEdit):
-            workload = template_owner(pod, cluster.snapshot)
-            if workload is not None:
-                cluster = cluster.with_objects([edit.apply_to_workload(workload)])
-            target = made[-1].target
-            if target and isinstance(item := find_object(target, cluster.snapshot), CronJob | Job):
-                cluster = cluster.with_objects([apply_patch(item, made[-1].patch)])
-            pod = edit.apply_to_pod(pod)
-    patched = any(
+            cluster = _cluster_after_step(edit, step, edited_pod, cluster)
+            edited_pod = edit.apply_to_pod(edited_pod)
+
+    patches_template = any(
         isinstance(edit, PodEdit) and step.command and step.patch
-        for edit, step in zip(edits, made, strict=True)
+        for edit, step in zip(edits, steps, strict=True)
     )
-    workload = template_owner(waiting, cluster.snapshot)
-    if patched and workload and (stuck := pods_to_recreate(edits, waiting, cluster)):
-        step = RecreatePods(stuck).step(waiting, cluster)
+    workload = template_owner(pod, cluster.snapshot)
+    if patches_template and workload and (stuck_pods := pods_to_recreate(edits, pod, cluster)):
+        deletion = RecreatePods(stuck_pods).step(pod, cluster)
         if workload.replaces_pods and not workload.creates_pods_in_order:
-            step = replace(step, command=delete_command(stuck, *IF_FOUND), may_be_gone=True)
-        made.append(step)
+            # The controller may have replaced a pod by the time that the command runs.
+            command = delete_command(stuck_pods, *IF_FOUND)
+            deletion = replace(deletion, command=command, may_be_gone=True)
+        steps.append(deletion)
+
     for edit in edits:
-        if isinstance(edit, DeleteBarePod):  # it cannot be undone, so no script runs it unasked
+        # Nothing recreates a pod without a controller, so no script may delete it unasked.
+        if isinstance(edit, DeleteBarePod):
             until = f"until {edit.ask} has agreed"
-            made.insert(0, waiting_step(f"wait {until}", until))
-    return tuple(made)
+            steps.insert(0, waiting_step(f"wait {until}", until))
+    return tuple(steps)
+
+
+def _cluster_after_step(edit: PodEdit, step: Step, pod: Pod, cluster: ClusterView) -> ClusterView:
+    """Return the cluster with the edit made in the pod's workload, Job or CronJob."""
+    workload = template_owner(pod, cluster.snapshot)
+    if workload is not None:
+        cluster = cluster.with_objects([edit.apply_to_workload(workload)])
+    target = find_object(step.target, cluster.snapshot) if step.target else None
+    if isinstance(target, CronJob | Job):
+        cluster = cluster.with_objects([apply_patch(target, step.patch)])
+    return cluster
 
 
 def pods_to_recreate(edits: Sequence[Edit], pod: Pod, cluster: ClusterView) -> tuple[str, ...]:
-    """Return the stuck pods that their controller does not replace when edits change it."""
+    """Return the keys of the pending pods that must be deleted to get the edited template.
+
+    For example, a StatefulSet that creates its pods in order does not replace a pod that has never
+    become Ready. The result is empty if the controller replaces such pods by itself.
+    """
     workload = template_owner(pod, cluster.snapshot)
-    changes = any(isinstance(edit, PodEdit) for edit in edits)
-    if not changes or workload is None or workload.replaces_waiting_pods:
+    changes_template = any(isinstance(edit, PodEdit) for edit in edits)
+    if not changes_template or workload is None or workload.replaces_waiting_pods:
         return ()
-    real = cluster.snapshot.get(Pod, pod.key)
-    if pod.key not in cluster.waiting and not (real is not None and real.pending):
+    stored_pod = cluster.snapshot.get(Pod, pod.key)
+    if pod.key not in cluster.waiting and not (stored_pod is not None and stored_pod.pending):
         return ()
     if workload.has_ordinals and not workload.numbers_pods_in_sequence:
         return (pod.key,)  # a LeaderWorkerSet goes on to its other groups by itself
-    others = (each.key for each in pods_of(cluster.snapshot, workload))
-    return tuple(sorted({pod.key, *filter(cluster.waiting.__contains__, others)}))
+    replicas = pods_of(cluster.snapshot, workload)
+    waiting_keys = (replica.key for replica in replicas if replica.key in cluster.waiting)
+    return tuple(sorted({pod.key, *waiting_keys}))

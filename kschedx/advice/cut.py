@@ -1,4 +1,9 @@
-"""The cut: which of the ordered candidates get the three places of a card."""
+"""Chooses the few fixes that an answer shows by default.
+
+The answer as people read it, the card, has places for three fixes. The other candidates (possible
+fixes) are "details", which only --details shows. The field `rule` of a detail names the rule that
+keeps it off the card, and is empty for a candidate on the card.
+"""
 
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -17,88 +22,121 @@ from kschedx.diagnosis.explain.history.change import Suspect
 
 
 def order_and_cut(
-    candidates: Sequence[Candidate], review: Review, holds: Callable[[Candidate, int], bool]
+    candidates: Sequence[Candidate],
+    review: Review,
+    works_in_all_orders: Callable[[Candidate, int], bool],
 ) -> list[Candidate]:
-    """Return those for the card, and then the details.
+    """Return the candidates for the card in their order, followed by the details.
 
-    `holds` tests the promise of a candidate that gets a place, which is too costly for all.
+    `works_in_all_orders` takes a candidate and its place on the card, and tests the candidate in
+    other orders of events. That is too costly to do for the details. `review` is told why any
+    candidate is dropped.
     """
-    followers = _followers(candidates)
-    ordered = in_order((each for each in candidates if id(each) in followers), review.problem)
+    follow_ups = _group_follow_ups(candidates)
+    main_fixes = (candidate for candidate in candidates if id(candidate) in follow_ups)
+    ordered = in_order(main_fixes, review.problem)
     while True:
-        card = _card(ordered, followers, review.problem)
-        broken = next((each for place, each in enumerate(card) if not holds(each, place)), None)
-        if broken is None or broken not in ordered:
+        card = _fill_card(ordered, follow_ups, review.problem)
+        failing = (fix for place, fix in enumerate(card) if not works_in_all_orders(fix, place))
+        first_failing = next(failing, None)
+        # A follow-up is not in `ordered`, and stays on the card with its main fix.
+        if first_failing is None or first_failing not in ordered:
             break
-        review.reject(broken, OTHER_ORDER)
-        ordered.remove(broken)
+        review.reject(first_failing, OTHER_ORDER)
+        ordered.remove(first_failing)
+
     details = []
-    for each in (each for first in ordered for each in (first, *followers[id(first)])):
-        if each in card:
-            continue
-        if any(_does_the_same(each, other) for other in card):
-            review.reject(each, NO_BETTER)
-        else:
-            details.append(replace(each, rule=each.rule or NO_PLACE.name))
-    return [*(replace(each, rule="") for each in card), *details]
+    for main_fix in ordered:
+        for candidate in (main_fix, *follow_ups[id(main_fix)]):
+            if candidate in card:
+                continue
+            if any(_are_equivalent(candidate, shown) for shown in card):
+                review.reject(candidate, NO_BETTER)
+            else:
+                details.append(replace(candidate, rule=candidate.rule or NO_PLACE.name))
+    return [*(replace(shown, rule="") for shown in card), *details]
 
 
-def _followers(candidates: Sequence[Candidate]) -> dict[int, list[Candidate]]:
-    """Return the fixes for second causes, by the identity of the candidate that they follow."""
-    followers: dict[int, list[Candidate]] = {}
+def _group_follow_ups(candidates: Sequence[Candidate]) -> dict[int, list[Candidate]]:
+    """Map the `id()` of each main fix to its follow-ups, of which most have none.
+
+    A follow-up removes a second cause, so the user needs it as well as the main fix. It belongs
+    to the last main fix before it in `candidates`.
+    """
+    follow_ups: dict[int, list[Candidate]] = {}
     for candidate in candidates:
-        if candidate.is_for_second_cause and followers:
-            next(reversed(followers.values())).append(candidate)
+        if candidate.is_for_second_cause and follow_ups:
+            of_last_main_fix = next(reversed(follow_ups.values()))
+            of_last_main_fix.append(candidate)
         else:
-            followers[id(candidate)] = []
-    return followers
+            follow_ups[id(candidate)] = []
+    return follow_ups
 
 
-def _card(
-    ordered: Sequence[Candidate], followers: Mapping[int, list[Candidate]], problem: ProblemFacts
+def _fill_card(
+    ordered: Sequence[Candidate], follow_ups: Mapping[int, list[Candidate]], problem: ProblemFacts
 ) -> list[Candidate]:
-    """Fill the places in order. The way back, and the way to a tested answer, always get one."""
-    called_for = _called_for(ordered)
+    """Return the candidates that get a place on the card, each followed by its follow-ups.
+
+    Places are reserved for fixes that undo the change which caused the problem, and for a step that
+    saves objects which kschedx has not read.
+    """
+    eligible = _eligible_for_card(ordered)
     reserved = [
-        *islice(_ways_back(called_for, problem), MAX_PER_SIDE),
-        *islice((e for e in called_for if e.saves_input), 1),
+        *islice(_fixes_that_undo_culprit(eligible, problem), MAX_PER_SIDE),
+        *islice((candidate for candidate in eligible if candidate.saves_input), 1),
     ]
-    card, sides = list[Candidate](), Counter[Side]()
-    for candidate in called_for:
+    card: list[Candidate] = []
+    # A side is what a fix changes: the workload, the cluster, or other pods. The limit for each
+    # side gives the user a choice.
+    count_by_side: Counter[Side] = Counter()
+    for candidate in eligible:
         side = candidate.remedy_kind.side
         if candidate in reserved:
             reserved.remove(candidate)
-        elif len(card) + len(reserved) >= MAX_SHOWN or sides[side] >= MAX_PER_SIDE:
+        elif len(card) + len(reserved) >= MAX_SHOWN or count_by_side[side] >= MAX_PER_SIDE:
             continue
-        if not any(_does_the_same(candidate, other) for other in card):
-            sides[side] += 1
-            card += candidate, *followers[id(candidate)]
+        if not any(_are_equivalent(candidate, shown) for shown in card):
+            count_by_side[side] += 1
+            card.append(candidate)
+            card.extend(follow_ups[id(candidate)])
     return card[:MAX_SHOWN]
 
 
-def _ways_back(ordered: Sequence[Candidate], problem: ProblemFacts) -> Iterator[Candidate]:
-    """Yield the first fix that takes back each of the culprit's changes."""
+def _fixes_that_undo_culprit(
+    ordered: Sequence[Candidate], problem: ProblemFacts
+) -> Iterator[Candidate]:
+    """Yield, for each recent change that is to blame, the first candidate that undoes it."""
     covered: list[Suspect] = []
-    for candidate in (each for each in ordered if each.complete or not each.replayed):
-        if new := [each for each in taken_back(candidate, problem) if each not in covered]:
-            covered += new
+    for candidate in ordered:
+        if not candidate.complete and candidate.replayed:
+            continue  # its simulation has not shown that it solves the problem
+        newly_undone = [
+            suspect for suspect in taken_back(candidate, problem) if suspect not in covered
+        ]
+        if newly_undone:
+            covered += newly_undone
             yield candidate
 
 
-def _called_for(ordered: Sequence[Candidate]) -> list[Candidate]:
-    """Return those that break no rule. If none of them reaches the goal, the best of all leads."""
-    accepted = [each for each in ordered if not each.rule]
-    best = next((each for each in ordered if each.rule != LESSER_RISK.name), None)
-    if best and best.rule and not any(each.reaches_goal for each in accepted):
+def _eligible_for_card(ordered: Sequence[Candidate]) -> list[Candidate]:
+    """Return the candidates that break no rule.
+
+    If none of them solves the problem, the best candidate of all comes first although it breaks a
+    rule. A fix for a lesser risk than the one in the verdict never counts as the best.
+    """
+    accepted = [candidate for candidate in ordered if not candidate.rule]
+    best = next((candidate for candidate in ordered if candidate.rule != LESSER_RISK.name), None)
+    if best and best.rule and not any(candidate.reaches_goal for candidate in accepted):
         return [best, *accepted]
     return accepted
 
 
-def _does_the_same(one: Candidate, other: Candidate) -> bool:
+def _are_equivalent(first: Candidate, second: Candidate) -> bool:
     """Return whether two fixes have the same steps, or one edit each with the same command."""
-    if one.helm_arguments != other.helm_arguments:
+    if first.helm_arguments != second.helm_arguments:
         return False
-    if (one.edits, one.steps, one.notes) == (other.edits, other.steps, other.notes):
+    if (first.edits, first.steps, first.notes) == (second.edits, second.steps, second.notes):
         return True
-    is_simple = all(each.replayed and len(each.edits) == 1 for each in (one, other))
-    return is_simple and bool(one.commands) and one.commands == other.commands
+    are_single_edits = all(fix.replayed and len(fix.edits) == 1 for fix in (first, second))
+    return are_single_edits and bool(first.commands) and first.commands == second.commands

@@ -1,4 +1,10 @@
-"""Fix: a candidate in words. Fixes: all that the pipeline has found for one problem."""
+"""Fixes as the user gets them: `Fix` is one fix with its text, and `Fixes` the list for a problem.
+
+A fix is printed as a line of action, such as "Uncordon n1", with labelled rows below it, such as
+Result, Harm and Run. The card is the answer as people read it by default, and a "detail" is shown
+only with --details. JSON reports have the `@published` properties, and the fields that are not
+`Hidden`.
+"""
 
 import enum
 from collections.abc import Iterable, Mapping, Sequence
@@ -21,10 +27,11 @@ from kschedx.diagnosis.rows.row import Label, Row, in_label_order
 from kschedx.model.snapshot.unknown_fields import has_placeholder
 
 LONGER_SEARCH: Final = "longer-search"
-"""The rule of the fixes that only --all-fixes finds."""
-_COMMANDS: Final = (Label.RUN, Label.WAIT, Label.CHECK)
+"""The value of `Fix.rule` for the fixes that only --all-fixes finds."""
+_COMMAND_LABELS: Final = (Label.RUN, Label.WAIT, Label.CHECK)
 
 _MAX_ACTION_WORDS: Final = 25
+"""The most words that a line of action may have with "To keep that from coming back"."""
 
 
 class Fix(FixFacts):
@@ -41,13 +48,13 @@ class Fix(FixFacts):
 
     @classmethod
     def of(cls, candidate: Candidate) -> Self:
-        """Return a candidate with only the words that its edits have."""
+        """Return the candidate as a fix without a title, whose action is the edits' `message`."""
         step = candidate.manual_step
         facts = {name: getattr(candidate, name) for name in FixFacts.__struct_fields__}
         return cls(**facts, diffs=(step.diff,) if step and step.diff else ())
 
     def with_description(self, action: str, rows: Iterable[Row] = ()) -> Self:
-        """Return the fix with its line of action. `rows` come before those that it has."""
+        """Return the fix with this line of action, and with `rows` before its existing notes."""
         return replace(self, title=action, notes=(*rows, *self.notes))
 
     @published
@@ -64,6 +71,7 @@ class Fix(FixFacts):
         people = {edit.ask for edit in self.edits if edit.ask}
         if self.evicts:
             people.add(f"the owner of {join_names(self.evicts)}")
+        # Someone who is asked a question is named only once, together with the question.
         people -= {edit.ask for edit in self.edits if edit.question}
         questions = {f"{edit.ask} {edit.question}" for edit in self.edits if edit.question}
         return join_names(sorted(people | questions))
@@ -75,7 +83,7 @@ class Fix(FixFacts):
 
     @property
     def action_after_others(self) -> str:
-        """The line of action for any place in a list but the first."""
+        """The line of action for a fix that is not the first, as in "Or uncordon n1"."""
         if self.is_for_good:
             line = f"To keep that from coming back, {self.action_as_clause}"
             is_short = len(line.split()) <= _MAX_ACTION_WORDS
@@ -85,6 +93,7 @@ class Fix(FixFacts):
 
     @property
     def action_as_clause(self) -> str:
+        """The line of action with a small first letter, for use inside a sentence."""
         return f"{self.action[:1].lower()}{self.action[1:]}"
 
     @published
@@ -99,10 +108,10 @@ class Fix(FixFacts):
         commands = list(command_rows(self.steps))
         if self.remedy_kind is RemedyKind.NEW_POOL and self.replayed and not is_one_line(commands):
             # Most pools are in Terraform, and these commands need values that must be looked up.
-            hints, commands = ([row.as_detail() for row in each] for each in (hints, commands))
-        return *in_label_order(
-            (*rows, *lasts_rows(self.repetition, self.outcome), *hints)
-        ), *commands
+            hints = [row.as_detail() for row in hints]
+            commands = [row.as_detail() for row in commands]
+        rows = (*rows, *lasts_rows(self.repetition, self.outcome), *hints)
+        return *in_label_order(rows), *commands
 
     @published
     def result(self) -> str:
@@ -111,7 +120,7 @@ class Fix(FixFacts):
             return ", ".join(results)
         if not self.replayed:
             return "not simulated"
-        # A harmful fix has no card.
+        # A harmful fix is not printed with rows, so it has no Result row.
         return f"fits {join_names(self.nodes, 'or')}" if self.nodes else "works in a simulation"
 
     @published
@@ -122,7 +131,7 @@ class Fix(FixFacts):
     @published
     def sentences(self) -> tuple[str, ...]:
         """The action and the rows as plain lines, without commands and diffs."""
-        rows = (replace(row, lines=()) for row in self.rows if row.label not in _COMMANDS)
+        rows = (replace(row, lines=()) for row in self.rows if row.label not in _COMMAND_LABELS)
         texts = (row.statement.text for row in rows if row.text)
         return tuple(map(end_sentence, (self.action, *texts)))
 
@@ -132,17 +141,21 @@ class Fix(FixFacts):
 
     @property
     def confirm_commands(self) -> tuple[str, ...]:
+        """The read-only commands with which the user can confirm the cause."""
         return tuple(dict.fromkeys(step.confirm for step in self.steps if step.confirm))
 
     @property
     def confirm_heading(self) -> str:
         """The words that introduce the read-only commands; empty if the fix itself only reads."""
-        reads = all(isinstance(edit, ManualStep) and not edit.changes for edit in self.edits)
-        return "To confirm:" if self.confirm_commands and not reads else ""
+        only_reads = all(isinstance(edit, ManualStep) and not edit.changes for edit in self.edits)
+        return "To confirm:" if self.confirm_commands and not only_reads else ""
 
     @property
     def script(self) -> tuple[str, ...]:
-        """The commands. Those that must wait for a step without a command are comments."""
+        """The lines of a shell script that makes the fix.
+
+        Commands that must wait for a step without a command are commented out.
+        """
         return tuple(script(self.steps))
 
 
@@ -159,7 +172,7 @@ class MoveOutcome(enum.StrEnum):
     """The search has left out some ways, as at the work limit."""
 
 
-_NO_MOVES: Final[Mapping[MoveOutcome | None, str]] = {
+_WHY_NO_MOVES: Final[Mapping[MoveOutcome | None, str]] = {
     MoveOutcome.NONE: (
         "kschedx has tried all its ways to move up to five pods, and none makes room."
     ),
@@ -168,12 +181,12 @@ _NO_MOVES: Final[Mapping[MoveOutcome | None, str]] = {
 
 
 class RejectedFix(Record):
-    """Edits that were proposed, and that no card shows."""
+    """Edits that were proposed, but that a rule has left out."""
 
     message: str
     """The edits in words, such as "uncordon n1"."""
     rule: str
-    """The name of the rule by which they have lost, such as "does-not-help"."""
+    """The name of the rule that has left the edits out, such as "does-not-help"."""
     reason: str
     """What that rule says."""
 
@@ -187,9 +200,9 @@ class Fixes(Record):
     rejected: tuple[RejectedFix, ...] = ()
     """One example of each kind of edits that a rule has left out."""
     futile: Hidden[tuple[str, ...]] = ()
-    """The culprits whose change it is too late to take back."""
+    """The names of those whose change caused the problem, if undoing it no longer helps."""
     shows_all: Hidden[bool] = False
-    """Whether the card has the details too, as with --all-fixes."""
+    """Whether to print even the fixes that normally need --details, as --all-fixes does."""
     replays: int = 0
     """Number of sets of edits that were replayed."""
     limit_hit: bool = False
@@ -202,7 +215,10 @@ class Fixes(Record):
     """The Check rows that say where to look, if there is no fix."""
 
     def or_check(self, check: Check) -> Self:
-        """Return the fixes, or this check if there is none."""
+        """Return the fixes unchanged, or, if there are none, with `check` as the place to look.
+
+        A check whose command lacks the name of an object is left out.
+        """
         is_useful = not (self.items or has_placeholder(check.command))
         return replace(self, check=check.rows) if is_useful else self
 
@@ -232,6 +248,7 @@ class Fixes(Record):
 
     @property
     def all_warnings(self) -> list[str]:
+        """The warnings against all harmful fixes, including those that users rarely try."""
         return [*self.tempting, *(f"Do not {fix.message}: {fix.harm}." for fix in self.avoid)]
 
     @property
@@ -246,12 +263,12 @@ class Fixes(Record):
     @property
     def why_no_moves(self) -> str:
         """The sentence on a search for pods to move that has found none; otherwise empty."""
-        return _NO_MOVES.get(self.moves, "")
+        return _WHY_NO_MOVES.get(self.moves, "")
 
 
 def fix_by_number(fixes: Sequence[Fix], number: int) -> Fix:
     """Return the fix with this number, counted from 1. Raise KschedxError if there is none."""
     if number > len(fixes):
-        found = f"{len(fixes)} {inflect(len(fixes), 'fix', 'fixes')}"
-        raise KschedxError("no-such-fix", f"there is no fix {number}, only {found}")
+        available = f"{len(fixes)} {inflect(len(fixes), 'fix', 'fixes')}"
+        raise KschedxError("no-such-fix", f"there is no fix {number}, only {available}")
     return fixes[number - 1]

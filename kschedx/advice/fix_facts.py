@@ -1,4 +1,10 @@
-"""FixFacts: what is known about a set of edits, both as a candidate and once it is a fix."""
+"""What is known about a possible fix: its edits, what it achieves, and what it costs.
+
+`FixFacts` is the base class of `Candidate`, which the rules judge and order, and of `Fix`, which
+the user sees. An edit is one change to a pod or the cluster, and the outcome is the result of
+simulating the edits. JSON reports have the `@published` properties, and the fields that are not
+`Hidden`.
+"""
 
 from collections.abc import Collection, Sequence
 from typing import NamedTuple, Self
@@ -26,13 +32,13 @@ class Losses(NamedTuple):
     """The numbers of workloads that a fix harms."""
 
     short: int
-    """Those that it leaves short of pods, or without their data."""
+    """The number of workloads that end with too few pods, or without their data."""
     down: int
-    """Those that have no Ready pod for a time."""
+    """The number of workloads that have no Ready pod for a time."""
 
 
 class FixFacts(Record):
-    """A set of edits, with what their simulation has shown. Nothing in it says where it ranks."""
+    """A set of edits, with what their simulation has shown. `order.py` ranks by these facts."""
 
     edits: Hidden[Edits]
     nodes: NodeNames = ()
@@ -40,22 +46,23 @@ class FixFacts(Record):
     steps: tuple[Step, ...] = ()
     """The steps that make the edits, in order; empty if the fix does harm."""
     advice: Hidden[ManualStep | None] = None
-    """The step of the diagnosis that has proposed the first edits."""
+    """The manual step that the first edits carry out, whose text then describes them; or None."""
     stated_kind: Hidden[RemedyKind | None] = None
-    """Its kind, if that depends on the pod or the cluster, and not only on its edits."""
+    """The kind of the fix, if it depends on the pod or the cluster; None if the edits decide it."""
     other_workload: Hidden[Owner | None] = None
-    """The workload that it edits, if the user's change writes that, and another is at risk."""
+    """The edited workload, if it is part of the user's change but is not the workload at risk."""
 
-    # What it is for.
+    # What the fix is for.
     repairs_cause: Hidden[bool] = False
-    """Whether it repairs the proved cause, also if no simulation can show that."""
+    """Whether the fix repairs the proved cause, even if no simulation can show that."""
     is_for_second_cause: Hidden[bool] = False
     """Whether the pod needs this fix as well as the one before it."""
     is_for_lesser_risk: Hidden[bool] = False
+    """Whether the fix is for a smaller risk than the one that the answer's verdict names."""
     keeps_purpose: Hidden[bool] = False
-    """Whether it lets a faulty change do what its author has meant."""
+    """Whether the fix lets a faulty change do what its author meant, instead of undoing it."""
 
-    # What it achieves.
+    # What the fix achieves.
     replayed: bool = True
     """Whether a simulation showed that the fix works.
 
@@ -64,94 +71,119 @@ class FixFacts(Record):
     outcome: Outcome | None = None
     """How far the whole workload gets with the fix; null if that was not simulated."""
     other_nodes: Hidden[tuple[str, ...] | None] = None
-    """The nodes that the pod then fits too, but that score lower than `nodes`; None if unknown."""
+    """The nodes that the pod also fits, but that score lower than `nodes`; None if unknown."""
     is_estimate: bool = False
     """Whether the number of new nodes only adds up requests, as the pods are too many to replay."""
     may_fall_short: Hidden[bool] = False
     """Whether something that no outcome shows may defeat the fix, such as a second cause."""
     still_at_risk: Hidden[int] = 0
-    """How many workloads keep the risk that it is for."""
+    """How many workloads still have the risk that the fix is meant to remove."""
     is_undone_by_helm: Hidden[bool] = False
+    """Whether Helm would undo the fix's patch, and no value of the chart is known to make it."""
     gets_change_refused: Hidden[bool] = False
+    """Whether the risk is gone only because the user's change is then refused."""
     repetition: Hidden[Repetition | None] = None
+    """What happens in the next rollout or drain after the fix; None if that was not tested."""
     is_for_good: Hidden[bool] = False
-    """Whether it is the first fix that lasts, on a card that begins with one that does not."""
+    """Whether this is the first fix that lasts, in a list whose first fix is only a stopgap."""
 
-    # What it costs.
+    # What the fix costs.
     harm: str = ""
     """The reason not to make the fix; empty if it does no harm."""
     dry_run_victims: Hidden[tuple[str, ...]] = ()
-    """The pods that a replay of one pod, or of Kueue, evicts."""
+    """The pods that are evicted in a replay of one pod's scheduling, or of Kueue's admission."""
     dips: tuple[Dip, ...] = ()
     """The temporary drops in the number of Ready pods that the fix causes, by workload."""
     drawbacks: Hidden[tuple[str, ...]] = ()
-    """What its edits give up, which no simulation shows."""
+    """What the edits give up that no simulation shows, as the texts of Harm rows."""
     risks_in_trial: Hidden[tuple[object, ...]] = ()
-    """The keys of the risks that a script still has, or only has, with these edits."""
+    """The keys of all risks that the user's script has if it is simulated with these edits."""
     displaced_count: Hidden[int] = 0
-    """How many pods or groups it leaves waiting, although no effect shows a loss."""
+    """How many other pods or pod groups the fix leaves waiting, which `effects` does not show."""
     short_anyway: Hidden[int] = 0
-    """How many of the workloads that it leaves short are as short without it."""
+    """How many of the harmed workloads would end with just as few pods without the fix."""
     may_stop_serving: Hidden[bool] = False
-    """Whether its pods may not run or be reached afterwards, although they get nodes."""
+    """Whether the edited pods may fail to run or be unreachable, although they get nodes."""
     leaves_data: Hidden[bool] = False
-    """Whether its pods move away from their data."""
+    """Whether the edited pods move away from their data."""
 
     notes: Hidden[tuple[Row, ...]] = ()
-    """Rows for its card. No rule reads them."""
+    """The rows to print below the fix's action. No rule reads them."""
     rule: str = ""
     """The rule by which only --details shows the fix, such as "no-place"; else empty."""
 
     @property
     def manual_step(self) -> ManualStep | None:
+        """The first edit, if it is a step that cannot be simulated; otherwise None."""
         return self.edits[0] if isinstance(self.edits[0], ManualStep) else None
 
     @property
     def all_edits(self) -> Edits:
-        """Its edits, with those that a manual step stands for."""
+        """The edits, followed by any edits that the manual step stands for."""
         return *self.edits, *(self.manual_step.edits if self.manual_step else ())
 
     @property
     def saves_input(self) -> bool:
+        """Whether the fix only tells the user to save objects that kschedx has not read."""
         return self.manual_step is not None and self.manual_step.saves_input
 
     @property
     def reaches_goal(self) -> bool:
+        """Whether the fix counts as a solution: it is `complete`, or it repairs the cause."""
         if self.is_partial and self.remedy_kind is RemedyKind.WAIT:
-            return False  # the simulation shows that time does not end it
+            return False  # the simulation shows that waiting does not end the problem
         return self.complete or (self.repairs_cause and not self.fails_to_start)
 
     def losses(self, giving_back: Collection[ObjectName] = ()) -> Losses:
-        """Return whom it harms. The workloads `giving_back` what they have taken lose nothing."""
+        """Count the workloads that the fix harms.
+
+        The workloads in `giving_back` only return room that they have taken, and are not counted.
+        """
         if self.remedy_kind is RemedyKind.WAIT:
             return Losses(0, 0)  # what happens anyway is not charged to a fix
-        effects = [each for each in self.effects if each.workload not in giving_back]
-        short = sum(each.is_harmed for each in effects) or len(self._unknown_victims)
+        effects = [effect for effect in self.effects if effect.workload not in giving_back]
+
+        short = sum(effect.is_harmed for effect in effects) or len(self._unknown_victims)
         if not giving_back:
             short += sum(edit.shrinks_other for edit in self.edits)
-        if self.outcome:  # a stuck rollout is more than giving back
+        if self.outcome:
+            # A rollout that the fix starts and that gets stuck counts even for `giving_back`.
             short += len(self.outcome.stuck_neighbours)
-        down = sum(each.goes_down and each.is_serious for each in effects)
-        down = down or sum(not dip.lowest for dip in self.dips) or int(self.may_stop_serving)
+
+        down = sum(effect.goes_down and effect.is_serious for effect in effects)
+        if not down:
+            down = sum(not dip.lowest for dip in self.dips) or int(self.may_stop_serving)
         return Losses(short + self.displaced_count + self.leaves_data, down)
 
     def beside_harm(self, without_fix: Sequence[Effect]) -> Self:
-        """Return it with the number of workloads that are as short without it."""
-        anyway = {each.workload: each.after.min for each in harmed_effects(without_fix)}
-        still = [e for e in harmed_effects(self.effects) if anyway.get(e.workload) == e.after.min]
-        return replace(self, short_anyway=len(still))
+        """Return the fix with `short_anyway` set, from the effects of a simulation without it."""
+        ready_without_fix = {
+            effect.workload: effect.after.min for effect in harmed_effects(without_fix)
+        }
+        equally_short = [
+            effect
+            for effect in harmed_effects(self.effects)
+            if ready_without_fix.get(effect.workload) == effect.after.min
+        ]
+        return replace(self, short_anyway=len(equally_short))
 
     def with_rows(self, *rows: Row) -> Self:
         return replace(self, notes=(*self.notes, *rows))
 
     def for_manifests(self) -> Self:
-        """Return it with diffs instead of patch commands, because the user edits the manifests."""
-        made = (replace(e, command="") if e.patch or e.owner else e for e in self.steps)
-        rows = (
-            replace(r, text=r.without_patch or r.text, is_detail=r.is_detail and not _is_diff(r))
-            for r in self.notes
+        """Return the fix with diffs instead of patch commands, for a user who edits manifests."""
+        steps = (
+            replace(step, command="") if step.patch or step.owner else step for step in self.steps
         )
-        return replace(self, steps=tuple(made), notes=tuple(rows))
+        rows = (
+            replace(
+                row,
+                text=row.without_patch or row.text,
+                is_detail=row.is_detail and not _is_diff(row),
+            )
+            for row in self.notes
+        )
+        return replace(self, steps=tuple(steps), notes=tuple(rows))
 
     @published
     def remedy_kind(self) -> RemedyKind:
@@ -169,7 +201,11 @@ class FixFacts(Record):
         return () if self.effects else self.evicts
 
     def with_outcome(self, outcome: Outcome | None) -> Self:
-        """Return the fix with its outcome. Without one, as at the work limit, it may fall short."""
+        """Return the fix with the outcome of its simulation.
+
+        `outcome` is None if there is no result, as when the search has reached its work limit. The
+        fix is then marked as one that may fall short.
+        """
         if outcome is None:
             return replace(self, may_fall_short=True)
         return replace(
@@ -219,38 +255,40 @@ class FixFacts(Record):
 
     @property
     def has_price(self) -> bool:
-        """Whether it stops pods of others, lowers its own Ready pods, or gives something up."""
-        others = self.evicts or any(each.is_bystander for each in self.effects)
-        return bool(others or self.dips or self.drawbacks)
+        """Whether the fix stops others' pods, lowers its own Ready pods, or has a drawback."""
+        stops_others = self.evicts or any(effect.is_bystander for effect in self.effects)
+        return bool(stops_others or self.dips or self.drawbacks)
 
     @property
     def needs_consent(self) -> bool:
-        """Whether it changes or evicts what belongs to others than the workload's owner."""
+        """Whether the fix changes or evicts something that the workload's owner does not own."""
         return bool(self.evicts) or any(edit.ask for edit in self.edits)
 
     def with_harm(self, harm: str) -> Self:
-        """Return the fix with this reason not to make it, unless that is empty."""
+        """Return the fix with `harm` as the reason not to make it; unchanged if `harm` is empty."""
         return replace(self, harm=harm) if harm else self
 
     def with_other_nodes(self, feasible: Sequence[str], pod: Pod, cluster: ClusterView) -> Self:
-        """Return the fix with the other nodes on which the changed pod could start."""
-        closed = {*self.nodes, *unattachable_nodes(pod, feasible, cluster)}
-        return replace(self, other_nodes=tuple(name for name in feasible if name not in closed))
+        """Return the fix with `other_nodes` set, from the `feasible` nodes of the changed pod.
+
+        Nodes to which the pod's volumes could not be attached are left out.
+        """
+        excluded = {*self.nodes, *unattachable_nodes(pod, feasible, cluster)}
+        return replace(self, other_nodes=tuple(name for name in feasible if name not in excluded))
 
     @published
     def waiting_count(self) -> int | None:
         """Number of the workload's pods that wait; null unless several were simulated."""
         outcome = self.outcome
-        is_counted = (
-            outcome
-            and outcome.waiting > 1
-            and not (outcome.not_checked or outcome.drain or outcome.queue)
-        )
-        return outcome.waiting if outcome and is_counted else None
+        if not outcome or outcome.waiting <= 1:
+            return None
+        if outcome.not_checked or outcome.drain or outcome.queue:
+            return None
+        return outcome.waiting
 
     @published
     def placed_count(self) -> int | None:
-        """Number of those that get a node with this fix."""
+        """Number of the workload's waiting pods that get a node with this fix."""
         return self.outcome.placed if self.outcome and self.waiting_count else None
 
     @published
@@ -276,11 +314,14 @@ class FixFacts(Record):
     @property
     def is_partial(self) -> bool:
         """Whether a complete simulation has shown that the fix cannot reach the goal."""
-        best = self.outcome.best if self.outcome else None
-        return not (best is None or best.not_checked or best.reaches_goal)
+        if not self.outcome:
+            return False
+        best = self.outcome.best
+        return not (best.not_checked or best.reaches_goal)
 
     @property
     def codes(self) -> tuple[str, ...]:
+        """The code of each edit, which identifies its kind, such as "set-partition"."""
         return tuple(edit.code for edit in self.edits)
 
     @property
@@ -289,4 +330,5 @@ class FixFacts(Record):
 
 
 def _is_diff(row: Row) -> bool:
+    """Return whether the row shows the diff of a manifest."""
     return row.label is Label.IN_GIT and bool(row.lines)

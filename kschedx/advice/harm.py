@@ -1,7 +1,10 @@
-"""What edits destroy, and so must not be done, and what else they cost that no simulation shows.
+"""Finds the harm that a fix would do and that no simulation shows.
 
-A forbidden fix is named after "Do not", and is never proposed. A fix with a price is proposed with
-that price. Evictions and downtime are read from the effects of its simulation.
+A fix consists of edits, which are single changes to a pod or the cluster. Some edits are forbidden,
+such as deleting a pod that nothing recreates: the answer names them after "Do not", and never
+proposes them. Others have a price, such as halving a request: they are proposed with a Harm row.
+The tables at the end of the file give the check for each class of edit. Evictions and downtime are
+not judged here, because the simulation shows them.
 """
 
 from __future__ import annotations
@@ -66,7 +69,8 @@ if TYPE_CHECKING:
     )
     from kschedx.replay.engine.batch import Batch
 
-_Rules = ByClass[Callable[[Any, Pod, ClusterView], Iterator[str]]]
+_Checks = ByClass[Callable[[Any, Pod, ClusterView], Iterator[str]]]
+"""A check for each class of edit. It takes the edit, pod and cluster, and yields reasons."""
 
 _PLATFORM_LABELS: Final = (
     "kubernetes.io/arch",
@@ -90,37 +94,46 @@ _ADMIN_LABEL_DOMAINS: Final = ("node-role.kubernetes.io", "node-restriction.kube
 
 def forbidden_reason(edits: Sequence[Edit], pod: Pod, cluster: ClusterView) -> str:
     """Return the reason why the edits are forbidden; empty if they are not."""
-    cuts = {edit.resource: edit.after for edit in edits if isinstance(edit, LowerRequest)}
-    refusal = refusal_of_memory(cuts, pod, cluster) if cuts else ""
-    return _join((refusal, *_judged(_FORBIDDEN, edits, pod, cluster)))
+    new_requests = {edit.resource: edit.after for edit in edits if isinstance(edit, LowerRequest)}
+    refusal = refusal_of_memory(new_requests, pod, cluster) if new_requests else ""
+    return _join_reasons((refusal, *_run_checks(_FORBIDDING_CHECKS, edits, pod, cluster)))
 
 
 def prices_of(edits: Sequence[Edit], pod: Pod, cluster: ClusterView) -> Iterable[str]:
     """Return what the edits cost this pod or others, as the texts of Harm rows."""
-    return dict.fromkeys(_judged(_PRICES, edits, pod, cluster))
+    return dict.fromkeys(_run_checks(_PRICE_CHECKS, edits, pod, cluster))
 
 
 def may_stop_serving(edits: Sequence[Edit], pod: Pod, cluster: ClusterView) -> bool:
     """Return whether the edited pods may not run or be reached, which no simulation shows."""
     leaves_ports = any(isinstance(edit, DropHostPort | LeaveHostNetwork) for edit in edits)
-    return leaves_ports or any(_judged(_OTHER_PLATFORM, edits, pod, cluster))
+    return leaves_ports or any(_run_checks(_PLATFORM_CHECKS, edits, pod, cluster))
 
 
-def _judged(rules: _Rules, edits: Sequence[Edit], pod: Pod, cluster: ClusterView) -> Iterator[str]:
+def _run_checks(
+    checks: _Checks, edits: Sequence[Edit], pod: Pod, cluster: ClusterView
+) -> Iterator[str]:
     for edit in edits:
-        if rule := entry_for_class(type(edit), rules):
-            yield from rule(edit, pod, cluster)
+        if check := entry_for_class(type(edit), checks):
+            yield from check(edit, pod, cluster)
 
 
 def refusal_of_memory(cuts: Mapping[str, int], pod: Pod, cluster: ClusterView) -> str:
-    """Return why the pod's operator would refuse these lower requests; empty if it would not."""
-    top = operator_of_pod(pod, cluster.snapshot)
-    item = top and cluster.snapshot.custom_resource(top.group, top.kind, pod.namespace, top.name)
-    return memory_refusal(ResourcePart(item), cuts) if item else ""
+    """Return why the pod's operator would refuse lower requests; empty if it would not.
+
+    `cuts` maps the name of each resource to its new request.
+    """
+    operated = operator_of_pod(pod, cluster.snapshot)
+    if not operated:
+        return ""
+    custom_resource = cluster.snapshot.custom_resource(
+        operated.group, operated.kind, pod.namespace, operated.name
+    )
+    return memory_refusal(ResourcePart(custom_resource), cuts) if custom_resource else ""
 
 
 class Losers(NamedTuple):
-    """Who loses by an edit for a pod group."""
+    """The pod groups and pods that lose if an edit lets one pod group (a gang) start."""
 
     waiting: list[str]
     """The other groups that no longer start."""
@@ -129,21 +142,24 @@ class Losers(NamedTuple):
 
 
 def groups_that_lose(group: str, before: Batch, after: Batch) -> Losers:
-    """Compare the sessions `before` and `after` an edit for a pod group."""
-    waiting = [
-        f"PodGroup {key}"
-        for key, other in before.groups.items()
-        if key != group
-        and any(m.pod in before.binds for m in other.members)
-        and not any(m.pod in after.binds for m in other.members)
-        and key in after.groups
-    ]
-    anyway = {eviction.pod for eviction in before.evictions}
-    return Losers(waiting, [each.pod for each in after.evictions if each.pod not in anyway])
+    """Return who loses by an edit for the pod group with the key `group`.
+
+    `before` and `after` are what the batch scheduler decides without and with the edit.
+    """
+    waiting = []
+    for key, other in before.groups.items():
+        if key == group or key not in after.groups:
+            continue
+        started_before = any(member.pod in before.binds for member in other.members)
+        if started_before and not any(member.pod in after.binds for member in other.members):
+            waiting.append(f"PodGroup {key}")
+    evicted_anyway = {eviction.pod for eviction in before.evictions}
+    evicted = [eviction.pod for eviction in after.evictions if eviction.pod not in evicted_anyway]
+    return Losers(waiting, evicted)
 
 
 def group_prices(edit: Edit, losers: Losers) -> Iterator[str]:
-    """Yield what an edit for a pod group costs."""
+    """Yield what an edit for a pod group costs, as the texts of Harm rows."""
     from kschedx.advice.edits.queues import LowerMinMember
 
     if isinstance(edit, LowerMinMember) and edit.after * 2 < edit.before:
@@ -156,11 +172,13 @@ def group_prices(edit: Edit, losers: Losers) -> Iterator[str]:
         yield f"evicts {join_few_names(losers.evicted)}"
 
 
-def _join(reasons: Iterable[str]) -> str:
+def _join_reasons(reasons: Iterable[str]) -> str:
+    """Join the distinct reasons that are not empty into one clause."""
     return join_names(list(dict.fromkeys(filter(None, reasons))))
 
 
-# Rules for single edits
+# The checks of single edits. A function named `_..._harm` yields the reasons that forbid the edit,
+# and one named `_..._price` yields what an allowed edit costs.
 
 
 def _taint_harm(edit: AddToleration | RemoveTaint, pod: Pod, cluster: ClusterView) -> Iterator[str]:
@@ -170,8 +188,11 @@ def _taint_harm(edit: AddToleration | RemoveTaint, pod: Pod, cluster: ClusterVie
     elif is_startup_taint(key):
         yield "the node is not ready for pods yet"
     elif isinstance(edit, RemoveTaint):
-        is_reserved = _reserves(edit.taint, cluster.nodes[edit.node])
-        if _workers(cluster) if key in CONTROL_PLANE else is_reserved:
+        is_reserved = _is_reserving_taint(edit.taint, cluster.nodes[edit.node])
+        if key in CONTROL_PLANE:
+            # In a cluster without workers, all pods have to run on the control plane.
+            is_reserved = bool(_worker_nodes(cluster))
+        if is_reserved:
             yield "every pod could then use a node that is reserved"
 
 
@@ -188,34 +209,48 @@ def _toleration_price(edit: AddToleration, pod: Pod, cluster: ClusterView) -> It
             yield "it runs on a node that is reserved for pods that request a GPU"
 
 
-def _reserves(taint: Taint, node: NodeView) -> bool:
+def _is_reserving_taint(taint: Taint, node: NodeView) -> bool:
     """Return whether the taint reserves the node for certain pods."""
     domain, _, name = taint.key.rpartition("/")
-    labelled = taint.key in node.labels
-    known = purpose_of(taint.key, taint.value) is not None
-    return known or labelled or name == "dedicated" or domain.endswith(_REPORTED_LABEL_DOMAINS)
+    # A dedicated node usually has a label with the taint's key, by which its pods select it.
+    has_matching_label = taint.key in node.labels
+    has_known_purpose = purpose_of(taint.key, taint.value) is not None
+    return (
+        has_known_purpose
+        or has_matching_label
+        or name == "dedicated"
+        or domain.endswith(_REPORTED_LABEL_DOMAINS)
+    )
 
 
 def _meant_for_control_plane(pod: Pod, cluster: ClusterView) -> bool:
     """Return whether the pod selects control plane nodes, or the cluster has no other nodes."""
     nodes = cluster.nodes.values()
-    others = _workers(cluster)
-    if not others or any(key in pod.spec.node_selector for key in CONTROL_PLANE):
+    workers = _worker_nodes(cluster)
+    if not workers or any(key in pod.spec.node_selector for key in CONTROL_PLANE):
         return True
-    wanted = RequiredNodeAffinity.of(pod)
-    selected = next(filter(wanted.matches, nodes), None)
+    affinity = RequiredNodeAffinity.of(pod)
+    selected = next(filter(affinity.matches, nodes), None)
     if selected is None:
         return False
-    # A pod that only asks for a platform or a zone does not mean the control plane.
-    incidental = {k: v for k, v in selected.labels.items() if k.endswith(INCIDENTAL_LABELS)}
+    # A pod that only asks for a platform or a zone does not mean the control plane. So it must
+    # not match a worker even if that worker had the selected node's platform and zone.
+    incidental = {
+        key: value for key, value in selected.labels.items() if key.endswith(INCIDENTAL_LABELS)
+    }
     return not any(
-        wanted.matches(node) or wanted.matches(_with_labels(node, incidental)) for node in others
+        affinity.matches(node) or affinity.matches(_with_labels(node, incidental))
+        for node in workers
     )
 
 
-def _workers(cluster: ClusterView) -> list[NodeView]:
-    nodes = cluster.nodes.values()
-    return [n for n in nodes if all(t.key not in CONTROL_PLANE for t in n.node.spec.taints)]
+def _worker_nodes(cluster: ClusterView) -> list[NodeView]:
+    """Return the nodes that have no taint of the control plane."""
+    return [view for view in cluster.nodes.values() if not _has_control_plane_taint(view)]
+
+
+def _has_control_plane_taint(view: NodeView) -> bool:
+    return any(taint.key in CONTROL_PLANE for taint in view.node.spec.taints)
 
 
 def _with_labels(node: NodeView, labels: dict[str, str]) -> NodeView:
@@ -235,7 +270,7 @@ def _device_taint_harm(edit: TolerateDeviceTaint, pod: Pod, cluster: ClusterView
 
 def _device_claim_harm(edit: DeleteDeviceClaim, pod: Pod, cluster: ClusterView) -> Iterator[str]:
     for view in cluster.waiting.values():
-        names = (device_claim_name(view.pod, each) for each in view.pod.spec.resource_claims)
+        names = (device_claim_name(view.pod, claim) for claim in view.pod.spec.resource_claims)
         if edit.claim in (f"{view.namespace}/{name}" for name in names):
             yield f"{view.key} waits to use it"
 
@@ -250,39 +285,49 @@ def _overhead_harm(edit: LowerOverhead, pod: Pod, cluster: ClusterView) -> Itera
 
 
 def _pod_affinity_harm(edit: DropPodAffinity, pod: Pod, cluster: ClusterView) -> Iterator[str]:
-    waiting = () if edit.anti else cluster.waiting_partners(cluster.view(pod))
-    if waiting:
-        waits = inflect(len(waiting), "waits", "wait")
-        yield f"{join_names(waiting)} should run beside it, and only {waits} for a node"
+    """Forbid dropping a pod affinity if the pods that would satisfy it are only Pending."""
+    if edit.anti:
+        return
+    partners = cluster.waiting_partners(cluster.view(pod))
+    if partners:
+        waits = inflect(len(partners), "waits", "wait")
+        yield f"{join_names(partners)} should run beside it, and only {waits} for a node"
 
 
 def _platform_label_price(
     edit: DropNodeSelector | DropNodeAffinity | WidenNodeAffinity, pod: Pod, cluster: ClusterView
 ) -> Iterator[str]:
     keys = edit.keys if isinstance(edit, DropNodeAffinity) else (edit.key,)
-    if any(key in _PLATFORM_LABELS for key in keys) and not _has_run_with(edit, pod, cluster):
+    if any(key in _PLATFORM_LABELS for key in keys) and not _has_ready_replica_like_edited_pod(
+        edit, pod, cluster
+    ):
         yield "its image may not run there"
 
 
-def _has_run_with(edit: PodEdit, pod: Pod, cluster: ClusterView) -> bool:
-    """Return whether a Ready pod of the workload has the same images, and the edited rules."""
+def _has_ready_replica_like_edited_pod(edit: PodEdit, pod: Pod, cluster: ClusterView) -> bool:
+    """Return whether a Ready replica has the pod's images and its node rules after the edit.
 
-    def traits(spec: PodSpec) -> object:
-        images = [each.image for each in (*spec.init_containers, *spec.containers)]
+    Such a replica shows that the images run on the nodes that those rules select.
+    """
+
+    def images_and_node_rules(spec: PodSpec) -> object:
+        images = [container.image for container in (*spec.init_containers, *spec.containers)]
         return images, spec.node_selector, spec.required_nodes
 
-    item = template_owner(pod, cluster.snapshot)
-    wanted = traits(edit.apply_to_pod(pod).spec)
-    siblings = pods_of(cluster.snapshot.as_read or cluster.snapshot, item) if item else ()
-    has_images = all(each.image for each in pod.spec.containers)
-    return has_images and any(each.ready and traits(each.spec) == wanted for each in siblings)
+    workload = template_owner(pod, cluster.snapshot)
+    after_edit = images_and_node_rules(edit.apply_to_pod(pod).spec)
+    replicas = pods_of(cluster.snapshot.as_read or cluster.snapshot, workload) if workload else ()
+    has_images = all(container.image for container in pod.spec.containers)
+    return has_images and any(
+        replica.ready and images_and_node_rules(replica.spec) == after_edit for replica in replicas
+    )
 
 
 def _label_harm(edit: LabelNode, pod: Pod, cluster: ClusterView) -> Iterator[str]:
-    now = cluster.nodes[edit.node].labels.get(edit.key)
+    current_value = cluster.nodes[edit.node].labels.get(edit.key)
     domain = edit.key.partition("/")[0]
-    if now is not None:
-        yield f"the label would be false: {edit.node} has {edit.key}={now}"
+    if current_value is not None:
+        yield f"the label would be false: {edit.node} has {edit.key}={current_value}"
     elif (
         not can_set_label(edit.key, edit.value, cluster)
         or (domain.endswith(_REPORTED_LABEL_DOMAINS) and domain not in _ADMIN_LABEL_DOMAINS)
@@ -324,10 +369,10 @@ def _forced_deletion_harm(edit: EndDeletion, pod: Pod, cluster: ClusterView) -> 
 
 
 def _scale_down_harm(edit: ScaleDown, pod: Pod, cluster: ClusterView) -> Iterator[str]:
-    first = cluster.snapshot.all(Pod)[edit.pods[0]]
+    victim = cluster.snapshot.all(Pod)[edit.pods[0]]
     if not edit.replicas:
         yield f"{edit.workload} would not run any more"
-    elif first.namespace == "kube-system" or first.spec.priority_class_name.startswith("system-"):
+    elif victim.namespace == "kube-system" or victim.spec.priority_class_name.startswith("system-"):
         yield "it is a system component of the cluster"
 
 
@@ -338,18 +383,26 @@ def _fewer_replicas_harm(edit: ReduceReplicas, pod: Pod, cluster: ClusterView) -
     owner = template_owner(pod, cluster.snapshot)
     if owner is None or owner.claim_retention is None:
         return
+    # An operator may delete the claims of removed replicas, whatever the retention policy says.
     if operated is not None or owner.claim_retention.when_scaled == "Delete":
-        used = [
-            key
-            for replica in pods_of(cluster.snapshot, owner)
-            for key, _ in (
-                () if replica.spec.node_name else bound_volumes(replica, cluster.snapshot)
-            )
-            if is_own_claim(key, replica)
-            and not is_unused(cluster.snapshot.all(PersistentVolumeClaim)[key], replica, cluster)
-        ]
-        if used:
-            yield f"the data of {join_names(used)} may be deleted with the replicas"
+        claims = _used_claims_of_pending_pods(pods_of(cluster.snapshot, owner), cluster)
+        if claims:
+            yield f"the data of {join_names(claims)} may be deleted with the replicas"
+
+
+def _used_claims_of_pending_pods(replicas: Iterable[Pod], cluster: ClusterView) -> list[str]:
+    """Return the keys of the claims that may hold data, and belong to replicas without a node."""
+    keys = []
+    for replica in replicas:
+        if replica.spec.node_name:
+            continue
+        for key, _ in bound_volumes(replica, cluster.snapshot):
+            if not is_own_claim(key, replica):
+                continue
+            claim = cluster.snapshot.all(PersistentVolumeClaim)[key]
+            if not is_unused(claim, replica, cluster):
+                keys.append(key)
+    return keys
 
 
 def _empty_volume_harm(
@@ -383,7 +436,7 @@ def _lower_request_price(edit: Edit, *_: object) -> Iterator[str]:
         yield "the pod gets less than half of its request, so it may run slowly or fail"
 
 
-_FORBIDDEN: Final[_Rules] = {
+_FORBIDDING_CHECKS: Final[_Checks] = {
     AddToleration: _taint_harm,
     RemoveTaint: _taint_harm,
     LabelNode: _label_harm,
@@ -398,16 +451,22 @@ _FORBIDDEN: Final[_Rules] = {
     TOLERATE_DEVICE_TAINT: _device_taint_harm,
     DELETE_DEVICE_CLAIM: _device_claim_harm,
 }
-_OTHER_PLATFORM: Final[_Rules] = {
+"""The checks whose reasons forbid an edit.
+
+The classes of the edits of devices are given by name, so that they are imported only when needed.
+"""
+_PLATFORM_CHECKS: Final[_Checks] = {
     DropNodeSelector: _platform_label_price,
     WidenNodeAffinity: _platform_label_price,
     DropNodeAffinity: _platform_label_price,
 }
-_PRICES: Final[_Rules] = {
-    **_OTHER_PLATFORM,
+"""The checks of edits that may send a pod to another CPU architecture or operating system."""
+_PRICE_CHECKS: Final[_Checks] = {
+    **_PLATFORM_CHECKS,
     AddToleration: _toleration_price,
     DeletePods: _deletion_price,
     LowerRequest: _lower_request_price,
     LowerPodRequest: _lower_request_price,
     REQUEST_FEWER_DEVICES: _fewer_devices_price,
 }
+"""The checks whose reasons are printed as the price of an allowed edit."""

@@ -1,4 +1,10 @@
-"""The step of the pipeline that marks stopgaps, and finds a place for a fix that lasts."""
+"""Tests whether the fixes of an answer would last, and adds a lasting one if the first does not.
+
+A fix may let a stuck rollout finish, and yet the next rollout gets stuck in the same way. To find
+that out, the rollout or drain is simulated again after the fix, which gives a `Repetition`. The
+card is the answer that is shown by default, with up to three fixes. A candidate (a possible fix)
+whose `rule` is set is not on the card, and only --details shows it.
+"""
 
 from collections.abc import Callable, Sequence
 
@@ -13,61 +19,85 @@ from kschedx.base.record import replace
 from kschedx.base.work import Allowance, SearchKind
 
 Repeat = Callable[[Candidate], Repetition | None]
+"""Makes a fix and simulates the next rollout or drain. It returns None if the result is unknown."""
 
 
 def with_repetitions(
     ordered: Sequence[Candidate], problem: ProblemFacts, repeat: Repeat
 ) -> list[Candidate]:
-    """Test the fixes of the card. If the first does not last, add one that does."""
+    """Return the candidates with their `repetition`, as far as that is worth simulating.
+
+    If the first fix does not last, the first one that does is marked, and gets a place on the card.
+    """
     tested: list[Candidate] = []
-    needs_lasting = False
+    needs_lasting_fix = False
     for candidate in ordered:
-        is_wanted = needs_lasting and candidate.rule in ("", NO_PLACE.name)
-        each = candidate
-        if each.repetition is None:
-            each = replace(each, repetition=_repetition(each, problem, repeat, is_wanted=is_wanted))
-        tested.append(replace(each, is_for_good=is_wanted and bool(each.lasts)))
-        needs_lasting = tested[0].lasts is False and not any(e.is_for_good for e in tested)
-    return _with_place(tested, problem)
+        # A fix that is off the card only for lack of a place may still become the lasting fix.
+        could_be_lasting_fix = needs_lasting_fix and candidate.rule in ("", NO_PLACE.name)
+        fix = candidate
+        if fix.repetition is None:
+            repetition = _find_repetition(
+                fix, problem, repeat, could_be_lasting_fix=could_be_lasting_fix
+            )
+            fix = replace(fix, repetition=repetition)
+        tested.append(replace(fix, is_for_good=could_be_lasting_fix and bool(fix.lasts)))
+        first_is_stopgap = tested[0].lasts is False
+        needs_lasting_fix = first_is_stopgap and not any(other.is_for_good for other in tested)
+    return _put_lasting_fix_on_card(tested, problem)
 
 
-def _repetition(
-    candidate: Candidate, problem: ProblemFacts, repeat: Repeat, *, is_wanted: bool
+def _find_repetition(
+    candidate: Candidate, problem: ProblemFacts, repeat: Repeat, *, could_be_lasting_fix: bool
 ) -> Repetition | None:
-    """Simulate what can show a relapse. Only what has led to the problem proves that none comes."""
-    is_shown = not candidate.rule
-    found = None
-    can_prove = is_wanted or (is_shown and problem.can_be_repeated)
-    may_return = HoldPods.code in candidate.codes or (is_shown and MovePod.code in candidate.codes)
-    if (can_prove or may_return) and candidate.complete and candidate.outcome:
+    """Return whether the problem comes back after the candidate; None if that is not known.
+
+    One simulation in which the problem returns shows that the fix does not last. A simulation in
+    which it stays away counts only if it repeats what led to the problem, or what defeated the
+    first fix.
+    """
+    is_on_card = not candidate.rule
+    can_prove_lasting = could_be_lasting_fix or (is_on_card and problem.can_be_repeated)
+    # Holding back or moving other pods may free the room only for a time.
+    is_temporary = HoldPods.code in candidate.codes or (
+        is_on_card and MovePod.code in candidate.codes
+    )
+    repetition = None
+    if (can_prove_lasting or is_temporary) and candidate.complete and candidate.outcome:
+        # The block ends early, without a result, if the simulation uses up its share of the work.
         with Allowance(SearchKind.ROLLOUT_OF_FIX):
-            found = repeat(candidate)
-    if found and not found.lasts:
-        return found
-    if candidate.outcome and (stop := candidate.outcome.next_rollout):  # the search has seen it
-        is_same = can_prove or _is_like_stuck_rollout(problem)
-        return Repetition(Occasion.ROLLOUT, lasts=False, stop=stop) if is_same else None
-    return found if can_prove else None
+            repetition = repeat(candidate)
+    if repetition and not repetition.lasts:
+        return repetition
+    # The search for the fix may already have seen that the next rollout would stop.
+    if candidate.outcome and (stop := candidate.outcome.next_rollout):
+        is_relapse = can_prove_lasting or _is_stuck_rollout_a_relapse(problem)
+        return Repetition(Occasion.ROLLOUT, lasts=False, stop=stop) if is_relapse else None
+    return repetition if can_prove_lasting else None
 
 
-def _is_like_stuck_rollout(problem: ProblemFacts) -> bool:
-    """Return False for a displaced or oversized pod. To those, a stuck rollout is a new problem."""
+def _is_stuck_rollout_a_relapse(problem: ProblemFacts) -> bool:
+    """Return whether a rollout that gets stuck later counts as the same problem coming back.
+
+    It is a new problem if the pod was too large for any node, or another pod had taken its place.
+    """
     is_oversized = problem.evidence is not None and bool(problem.evidence.oversized_resources)
     return problem.can_be_repeated or not (is_oversized or pods_in_its_place(problem))
 
 
-def _with_place(tested: list[Candidate], problem: ProblemFacts) -> list[Candidate]:
-    """Put the lasting fix on the card, if need be instead of the last without a reserved place."""
-    lasting = next((each for each in tested if each.is_for_good and each.rule), None)
+def _put_lasting_fix_on_card(tested: list[Candidate], problem: ProblemFacts) -> list[Candidate]:
+    """Return the fixes with the lasting one on the card. On a full card, it replaces another."""
+    lasting = next((fix for fix in tested if fix.is_for_good and fix.rule), None)
     if lasting is None:
         return tested
-    card = [each for each in tested if not each.rule]
-    details = [each for each in tested if each.rule and each is not lasting]
+    card = [fix for fix in tested if not fix.rule]
+    details = [fix for fix in tested if fix.rule and fix is not lasting]
     if len(card) >= MAX_SHOWN:
-        spare = min(
+        # The first fix stays. Of the others, prefer the last one that is neither needed for a
+        # second cause nor undoes the change that is to blame.
+        displaced = min(
             reversed(card[1:]),
-            key=lambda each: each.is_for_second_cause or takes_back(each, problem),
+            key=lambda fix: fix.is_for_second_cause or takes_back(fix, problem),
         )
-        card.remove(spare)
-        details.insert(0, replace(spare, rule=NO_PLACE.name))
+        card.remove(displaced)
+        details.insert(0, replace(displaced, rule=NO_PLACE.name))
     return [*card, replace(lasting, rule=""), *details]

@@ -1,4 +1,10 @@
-"""The one order of the fixes of every command."""
+"""Sorts the possible fixes (candidates) of any command, so that the best one comes first.
+
+`sort_key` gives the basic order: fixes that work come first, then those that harm fewer workloads,
+and then the kind of fix decides. After that, `PREFERENCES` move some fixes forward, depending on
+the culprit, which is the recent change that is to blame. For example, if a new pod template caused
+the problem, undoing it comes before adding nodes.
+"""
 
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
@@ -30,6 +36,7 @@ _NEVER_PASSED: Final = (
     RemedyKind.WAIT,
     RemedyKind.UNCORDON,
 )
+"""The kinds of fixes that no preference may put another fix in front of."""
 _BUYS_MACHINES: Final = (RemedyKind.GROW_POOL, RemedyKind.ADD_MACHINES, RemedyKind.NEW_POOL)
 _TAKES_FROM_WORKLOAD: Final = (
     RemedyKind.REQUEST_BIT_LOWER,
@@ -39,69 +46,87 @@ _TAKES_FROM_WORKLOAD: Final = (
 )
 
 
-def _own_correction(one: Candidate, other: Candidate, problem: ProblemFacts) -> bool:
+# The preferences. Each returns whether `fix` should come before `other`. Their docstrings state the
+# rule for users.
+
+
+def _prefers_undoing_template(fix: Candidate, other: Candidate, problem: ProblemFacts) -> bool:
     """If the pod's new template is to blame, undoing it comes before changing nodes or others."""
-    single = problem.culprit.single if problem.culprit else None
-    is_of_revision = single and single.is_own and single.revision and takes_back(one, problem)
-    is_of_change = all(_edits_only_change(edit, problem) for edit in one.edits)
-    if not (is_of_revision or is_of_change):
+    suspect = problem.culprit.single if problem.culprit else None
+    undoes_revision = suspect and suspect.is_own and suspect.revision and takes_back(fix, problem)
+    undoes_planned_change = all(_touches_only_changed_fields(edit, problem) for edit in fix.edits)
+    if not (undoes_revision or undoes_planned_change):
         return False
     changes_nodes = any(isinstance(edit, NodeEdit | LabelNodes) for edit in other.edits)
-    disturbs = other.remedy_kind.side is Side.NEIGHBOURS or bool(other.evicts)
-    return disturbs or changes_nodes or other.remedy_kind in _BUYS_MACHINES
+    disturbs_other_pods = other.remedy_kind.side is Side.NEIGHBOURS or bool(other.evicts)
+    return disturbs_other_pods or changes_nodes or other.remedy_kind in _BUYS_MACHINES
 
 
-def _edits_only_change(edit: Edit, problem: ProblemFacts) -> bool:
+def _touches_only_changed_fields(edit: Edit, problem: ProblemFacts) -> bool:
     """Return whether an edit touches nothing but what the user's change writes into a template."""
     if problem.before_change is None or not isinstance(edit, PodEdit):
         return False
+    # Such an edit finds nothing to do in the template as it was before the change.
     earlier = Pod(spec=problem.before_change.spec)
     return edit.apply_to_pod(earlier) == earlier
 
 
-def _priority(one: Candidate, _: Candidate, problem: ProblemFacts) -> bool:
+def _prefers_higher_priority(fix: Candidate, _: Candidate, problem: ProblemFacts) -> bool:
     """If another pod took the place, or a DaemonSet's pod lacks room, a priority comes first.
 
     That does not hold if it needs a new class above the class of the other pod, or if the
     DaemonSet would evict a pod that has no controller.
     """
-    takers = pods_in_its_place(problem)
-    edit = one.edits[0]
-    if not isinstance(edit, RaisePriority) or one.edits[1:] or outbids(edit, takers):
+    competitors = pods_in_its_place(problem)
+    edit = fix.edits[0]
+    if not isinstance(edit, RaisePriority) or len(fix.edits) > 1 or outbids(edit, competitors):
         return False
-    loses_pod = any(each.is_harmed and each.workload.kind == BARE_POD for each in one.effects)
+    loses_bare_pod = any(
+        effect.is_harmed and effect.workload.kind == BARE_POD for effect in fix.effects
+    )
     if problem.is_daemon_without_room:
-        return bool(takers) or not loses_pod
-    is_asked = one.edits == (problem.asked_priority,)  # no rule has judged its victims
-    return bool(takers) and not (is_asked and passes_shortage_on(one, problem))
+        return bool(competitors) or not loses_bare_pod
+    # No rule has judged the victims of the priority that the `preempt` command asks about.
+    is_asked_for = fix.edits == (problem.asked_priority,)
+    return bool(competitors) and not (is_asked_for and passes_shortage_on(fix, problem))
 
 
-def _giving_back(one: Candidate, other: Candidate, problem: ProblemFacts) -> bool:
+def _prefers_giving_room_back(fix: Candidate, other: Candidate, problem: ProblemFacts) -> bool:
     """If another workload can give back room that it gained or leaves unused, nodes come later."""
-    gives_back = bool(blamed_pods(problem)) and takes_back(one, problem)
-    gives_back |= LowerOtherRequest.code in one.codes
-    return gives_back and other.remedy_kind in _BUYS_MACHINES and not any(losses_of(one, problem))
+    gives_back = bool(blamed_pods(problem)) and takes_back(fix, problem)
+    gives_back |= LowerOtherRequest.code in fix.codes
+    return gives_back and other.remedy_kind in _BUYS_MACHINES and not any(losses_of(fix, problem))
 
 
-def _strategy(one: Candidate, other: Candidate, problem: ProblemFacts) -> bool:
+def _prefers_strategy(fix: Candidate, other: Candidate, problem: ProblemFacts) -> bool:
     """If a rollout blocks only itself, the strategy comes first, even with a short downtime.
 
     But raising a quota comes before changing the strategy.
     """
-    if RaiseQuota.code in (*one.codes, *other.codes):
-        return set(one.codes) == {RaiseQuota.code} and other.remedy_kind is RemedyKind.STRATEGY
-    is_strategy = all(edit.changes_strategy for edit in one.edits) and not one.losses().short
-    return problem.waits_for_old_pods and is_strategy
+    if RaiseQuota.code in (*fix.codes, *other.codes):
+        return set(fix.codes) == {RaiseQuota.code} and other.remedy_kind is RemedyKind.STRATEGY
+    only_changes_strategy = (
+        all(edit.changes_strategy for edit in fix.edits) and not fix.losses().short
+    )
+    return problem.waits_for_old_pods and only_changes_strategy
 
 
-def _keeping_what_it_had(one: Candidate, other: Candidate, problem: ProblemFacts) -> bool:
+def _prefers_keeping_workload_intact(
+    fix: Candidate, other: Candidate, problem: ProblemFacts
+) -> bool:
     """If another object is to blame, giving up a request, a replica or a rule comes last."""
     is_victim = problem.culprit is not None and not problem.culprit.is_own
-    return is_victim and _takes_from_workload(other) and not _takes_from_workload(one)
+    return is_victim and _takes_from_workload(other) and not _takes_from_workload(fix)
 
 
-PREFERENCES: Final = (_own_correction, _priority, _giving_back, _strategy, _keeping_what_it_had)
-"""The rules of order. Each says whether one candidate comes before another, and the first wins.
+PREFERENCES: Final = (
+    _prefers_undoing_template,
+    _prefers_higher_priority,
+    _prefers_giving_room_back,
+    _prefers_strategy,
+    _prefers_keeping_workload_intact,
+)
+"""The preferences among fixes. If two of them disagree, the earlier one wins.
 
 Their docstrings are printed in docs/fixes.md.
 """
@@ -109,36 +134,45 @@ Their docstrings are printed in docs/fixes.md.
 
 def in_order(candidates: Iterable[Candidate], problem: ProblemFacts) -> list[Candidate]:
     """Sort by `sort_key`, and then let each of PREFERENCES move candidates forward."""
-    ordered = sorted(candidates, key=lambda each: sort_key(each, problem))
+    ordered = sorted(candidates, key=lambda candidate: sort_key(candidate, problem))
+    # The first preference is applied last, so that it has the last word.
     for prefers in reversed(PREFERENCES):
         for place, candidate in enumerate(list(ordered)):
-            passed = _places_within_reach(candidate, ordered[:place], problem)
-            ahead = (at for at in passed if prefers(candidate, ordered[at], problem))
-            earned = (at for at in ahead if not prefers(ordered[at], candidate, problem))
-            ordered.insert(min(earned, default=place), ordered.pop(place))
+            new_place = place
+            for earlier_place in _places_within_reach(candidate, ordered[:place], problem):
+                other = ordered[earlier_place]
+                if prefers(candidate, other, problem) and not prefers(other, candidate, problem):
+                    new_place = earlier_place
+            ordered.insert(new_place, ordered.pop(place))
     return ordered
 
 
 def sort_key(candidate: Candidate, problem: ProblemFacts) -> tuple[float, ...]:
     """Sort by what was asked for, by reaching the goal, by losses, by kind, and then by size."""
-    if rank := _rank_by_question(candidate, problem):
+    if rank := _rank_by_user_intent(candidate, problem):
         return (-rank,)
+    # Of the fixes that fall short, those that place more pods come first. A step that only saves
+    # more input for kschedx comes after all of them.
     progress = -1 if candidate.saves_input else candidate.placed_count or 0
     goal = (0, 0) if candidate.reaches_goal else (1, -progress)
     edit_count = len(candidate.edits) + len(candidate.parts)
-    size = edit_count, len(candidate.evicts), sum(e.size for e in candidate.edits)
+    size = edit_count, len(candidate.evicts), sum(edit.size for edit in candidate.edits)
     return *goal, *losses_of(candidate, problem), candidate.remedy_kind, *size
 
 
 def corrects_mistake(candidate: Candidate) -> bool:
-    """Return whether it corrects a name or a value of the user's change, or keeps an object."""
+    """Return whether the candidate corrects a mistake in the change that the user plans.
+
+    The mistake is a wrong name or value, or the deletion of an object that is still needed.
+    """
     return isinstance(candidate.edits[0], CorrectChange) and candidate.edits[0].corrects
 
 
-def _rank_by_question(candidate: Candidate, problem: ProblemFacts) -> int:
-    """Return 2 for what the user has asked for or meant, 1 for a correction, and else 0.
+def _rank_by_user_intent(candidate: Candidate, problem: ProblemFacts) -> int:
+    """Return 2 for a fix that the user asked for or meant, 1 for a correction, and otherwise 0.
 
-    A priority that only moves the outage is not what the user of `preempt` is after.
+    The user of the `preempt` command asks for a priority, but not for one that only moves the
+    outage to other workloads.
     """
     is_meant = candidate.keeps_purpose and not (candidate.drawbacks or candidate.evicts)
     is_asked = candidate.edits == (problem.asked_priority,)
@@ -150,16 +184,24 @@ def _rank_by_question(candidate: Candidate, problem: ProblemFacts) -> int:
 def _places_within_reach(
     candidate: Candidate, before: Sequence[Candidate], problem: ProblemFacts
 ) -> Iterator[int]:
-    """Yield the places that it may move to. It passes no repair, and nothing that was asked for."""
+    """Yield the indexes in `before` that the candidate may move forward to, the nearest first.
+
+    It passes no fix of the kinds in `_NEVER_PASSED`, and none that the user asked for or meant. A
+    candidate that breaks a rule, or does not solve the problem, may not move at all.
+    """
     if candidate.rule or not candidate.reaches_goal:
         return
     for place, other in reversed(list(enumerate(before))):
-        if other.remedy_kind in _NEVER_PASSED or _rank_by_question(other, problem):
+        if other.remedy_kind in _NEVER_PASSED or _rank_by_user_intent(other, problem):
             return
         yield place
 
 
 def _takes_from_workload(candidate: Candidate) -> bool:
-    """Return whether it gives up a request, a replica or a rule that the workload ran with."""
-    edits = (e for e in candidate.edits if not (isinstance(e, LowerRequest) and e.replaces_default))
-    return any(edit.remedy in _TAKES_FROM_WORKLOAD for edit in edits)
+    """Return whether the fix gives up a request, a replica or a rule that the workload ran with."""
+    for edit in candidate.edits:
+        if isinstance(edit, LowerRequest) and edit.replaces_default:
+            continue  # the workload has not asked for that amount itself
+        if edit.remedy in _TAKES_FROM_WORKLOAD:
+            return True
+    return False

@@ -1,4 +1,10 @@
-"""`advise`: the one function that takes a problem of any command, and returns its fixes."""
+"""The steps from a problem, such as a Pending pod or a blocked drain, to its list of fixes.
+
+Each command describes its problem with a subclass of `AdviceProblem`, and calls `advise`. The
+problem proposes candidates (possible fixes) and simulates them. `advise` drops those that break a
+rule, orders the rest, and picks up to three for the card, which is the answer that is shown by
+default. The others are "details", which only --details shows.
+"""
 
 from collections.abc import Iterable, Iterator, Sequence
 
@@ -17,38 +23,52 @@ from kschedx.base.record import Record, cached_property, replace
 
 
 class AdviceProblem(Record, dict=True):
-    """A cause or a risk, with the ways to propose, simulate and word the edits against it."""
+    """Something to find fixes for. A subclass says how to propose, simulate and describe them.
+
+    It is either the cause of a Pending pod or a risk of a planned change.
+    """
 
     @cached_property
     def facts(self) -> ProblemFacts:
+        """What the rules and the order of fixes need to know about the problem."""
         return ProblemFacts()
 
     def propose(self, review: Review) -> Iterable[Candidate]:
-        """Yield candidates in any order. A solver asks `review` before each of its simulations."""
+        """Yield candidates in any order.
+
+        Before each simulation, a search asks `review` whether a rule would drop the candidate
+        anyway.
+        """
         raise NotImplementedError
 
     def propose_more(self, review: Review, known: Sequence[Candidate]) -> Iterable[Candidate]:
-        """Yield what the longer search of --all-fixes adds. It never changes the card."""
+        """Yield the candidates that the longer search of --all-fixes adds to the `known` ones.
+
+        They never get a place on the card.
+        """
         return ()
 
     def simulate(self, candidate: Candidate) -> Candidate:
-        """Return it with its steps, outcome and price, as far as its proposer left them out."""
+        """Return the candidate with its steps, outcome and price, if `propose` left them out."""
         return candidate
 
     def holds(self, candidate: Candidate, place: int) -> bool:
-        """Return whether a candidate for a place of the card works in all orders of events."""
+        """Return whether the candidate works in all orders of events.
+
+        `place` is the index that the candidate would have on the card.
+        """
         return True
 
     def repeat(self, candidate: Candidate) -> Repetition | None:
-        """Make the fix, and simulate again what led to the problem; None if that is not known."""
+        """Make the fix, and simulate again what led to the problem; None if that is unknown."""
         return None
 
     def word(self, candidate: Candidate) -> Fix:
-        """Return it with its action and its rows; a harmful one with the warning against it."""
+        """Return the candidate as a fix, with its text. A harmful one gets a warning against it."""
         return Fix.of(candidate)
 
     def with_remarks(self, fixes: Fixes) -> Fixes:
-        """Add what stands beside the fixes, such as where to look if there is none."""
+        """Return `fixes` with further remarks, such as where to look if there is no fix."""
         return fixes
 
 
@@ -56,17 +76,28 @@ def advise(problem: AdviceProblem) -> Fixes:
     """Return the fixes of a problem: those for the card in their order, and then the details."""
     review = Review(FIX_RULES, problem.facts)
     proposed = list(problem.propose(review))
-    called_for = [each for each in proposed if not each.harm and review.is_worth_simulating(each)]
-    simulated = map(problem.simulate, called_for)
+    promising = [
+        candidate
+        for candidate in proposed
+        if not candidate.harm and review.is_worth_simulating(candidate)
+    ]
+    simulated = map(problem.simulate, promising)
     accepted = review.apply_rules(simulated)
     ordered = order_and_cut(accepted, review, problem.holds)
 
-    more = list(problem.propose_more(review, called_for))
-    further = review.apply_rules(problem.simulate(each) for each in more if not each.harm)
-    ordered += (replace(each, rule=LONGER_SEARCH) for each in in_order(further, review.problem))
+    # The longer search runs after the card is filled, so that --all-fixes does not change the card.
+    proposed_later = list(problem.propose_more(review, promising))
+    accepted_later = review.apply_rules(
+        problem.simulate(candidate) for candidate in proposed_later if not candidate.harm
+    )
+    for candidate in in_order(accepted_later, review.problem):
+        ordered.append(replace(candidate, rule=LONGER_SEARCH))
     ordered = with_repetitions(ordered, review.problem, problem.repeat)
 
-    harmful = {each.codes: each for each in (*proposed, *more) if each.harm}
+    # One warning is enough for each combination of kinds of edits.
+    harmful = {
+        candidate.codes: candidate for candidate in (*proposed, *proposed_later) if candidate.harm
+    }
     fixes = Fixes(
         items=tuple(map(problem.word, ordered)),
         avoid=tuple(map(problem.word, harmful.values())),
@@ -80,7 +111,7 @@ def advise(problem: AdviceProblem) -> Fixes:
 
 
 class ManualProblem(AdviceProblem):
-    """A problem for which nothing is searched, as its few candidates are known."""
+    """A problem that needs no search, because the caller already knows its few candidates."""
 
     candidates: Sequence[Candidate | ManualStep]
     known: ProblemFacts = ProblemFacts()
@@ -90,10 +121,13 @@ class ManualProblem(AdviceProblem):
         return self.known
 
     def propose(self, review: Review) -> Iterator[Candidate]:
-        for each in self.candidates:
-            yield Candidate.of_manual_step(each) if isinstance(each, ManualStep) else each
+        for item in self.candidates:
+            yield Candidate.of_manual_step(item) if isinstance(item, ManualStep) else item
 
 
 def only_fix(action: str, result: str, kind: RemedyKind = RemedyKind.CORRECT_VALUE) -> Fix:
-    """Return the fix of a problem against which there is just one manual step."""
+    """Return the fix for a problem whose only remedy is one step that cannot be simulated.
+
+    `action` says what to do, and `result` what that should achieve.
+    """
     return advise(ManualProblem([ManualStep(action, result=result, remedy=kind)])).items[0]

@@ -1,4 +1,8 @@
-"""The side effects of a fix: a rollout, fewer Ready pods, downtime and evictions."""
+"""Works out the price of a possible fix: its side effects, such as a restart or downtime.
+
+For example, lowering a request changes the pod template, which starts a rollout. During that
+rollout, the number of Ready pods may drop for a time, which is called a dip.
+"""
 
 from collections.abc import Sequence
 
@@ -17,61 +21,78 @@ class RestartPrice(Record):
     """What a fix does to the running pods of the pending pod's own workload."""
 
     starts_rollout: bool = False
+    """Whether the fix changes the template, so that pods which have a node are replaced."""
     dip: Dip | None = None
+    """The drop in Ready pods that the workload's strategy allows; None if it allows none."""
 
 
 def restart_of(edits: Sequence[Edit], wording: Wording) -> RestartPrice:
-    """Return whether the edits restart running pods of the workload, and how many at a time."""
+    """Return whether the edits restart running pods of the workload, and how many at a time.
+
+    This reads the workload's strategy, and simulates nothing. `wording` has the pending pod and its
+    cluster.
+    """
     snapshot = wording.cluster.snapshot
     before = rollable_owner(wording.pod, snapshot)
     if before is None or not before.replaces_pods:
         return RestartPrice()
-    workload = apply_to_workload(edits, before)
-    by_hand = any(isinstance(edit, ManualStep) and edit.in_template for edit in edits)
-    starts = by_hand or workload.template != before.template
-    if not starts and not any(edit.changes_strategy for edit in edits):
+    after = apply_to_workload(edits, before)
+    is_edited_by_hand = any(isinstance(edit, ManualStep) and edit.in_template for edit in edits)
+    changes_template = is_edited_by_hand or after.template != before.template
+    if not changes_template and not any(edit.changes_strategy for edit in edits):
         return RestartPrice()
-    placed = [p for p in pods_of(snapshot, before) if p.spec.node_name and not p.terminal]
+    placed = [pod for pod in pods_of(snapshot, before) if pod.spec.node_name and not pod.terminal]
     ready = sum(pod.ready and not pod.terminating for pod in placed)
-    lowest = max(0, min(ready, workload.ready_pods_kept(ready, ordinal_of(wording.pod))))
+    lowest = max(0, min(ready, after.ready_pods_kept(ready, ordinal_of(wording.pod))))
     name = wording.name(f"{before.namespace}/{before.name}")
     dip = Dip(name, ready, lowest, has_more=before.desired_pods > ready, in_rollout=True)
-    return RestartPrice(starts and bool(placed), dip if lowest < ready else None)
+    return RestartPrice(changes_template and bool(placed), dip if lowest < ready else None)
 
 
 def with_price(candidate: Candidate, wording: Wording) -> Candidate:
-    """Add the steps of a candidate, its kind, and what it costs beyond its outcome."""
+    """Return the candidate with its steps, its kind, and the costs that its outcome lacks.
+
+    `wording` has the pending pod, its cluster, and the outcome without any fix (`baseline`).
+    """
     pod = wording.pod
     cluster = wording.cluster
-    step = candidate.manual_step
-    if step and not step.in_template:
-        return candidate
-    if step and not step.edits:
-        return replace(candidate, dips=tuple(filter(None, [restart_of((step,), wording).dip])))
-    if step:
-        candidate = replace(candidate, edits=step.edits, steps=(), advice=step)
+    if manual_step := candidate.manual_step:
+        if not manual_step.in_template:
+            return candidate
+        if not manual_step.edits:
+            restart = restart_of((manual_step,), wording)
+            return replace(candidate, dips=(restart.dip,) if restart.dip else ())
+        # The step's change is known as edits, which are priced like any others.
+        candidate = replace(candidate, edits=manual_step.edits, steps=(), advice=manual_step)
+
     edits = candidate.edits
     dip = None
     if candidate.outcome:
         dip = Dip.of(candidate.outcome, wording, wording.baseline)
-    elif not wording.new or any(edit.changes_strategy for edit in edits):  # else it dips anyway
+    elif not wording.new or any(edit.changes_strategy for edit in edits):
+        # A new template is rolled out anyway, so its dip is the fix's only if the strategy changes.
         dip = restart_of(edits, wording).dip
+    new_dips = (dip,) if dip else ()
     if wording.baseline:
         candidate = candidate.beside_harm(wording.baseline.effects)
-    given_up = (text for edit in edits for text in edit.drawbacks(pod))
+    edit_drawbacks = (text for edit in edits for text in edit.drawbacks(pod))
     return replace(
         candidate,
         steps=candidate.steps or steps_for_edits(edits, pod, cluster),
         stated_kind=kind_of_growth(
             candidate.stated_kind or kind_in(edits, cluster), edits, wording
         ),
-        dips=candidate.dips or tuple(filter(None, [dip])),
-        drawbacks=(*candidate.drawbacks, *prices_of(edits, pod, cluster), *given_up),
+        dips=candidate.dips or new_dips,
+        drawbacks=(*candidate.drawbacks, *prices_of(edits, pod, cluster), *edit_drawbacks),
         may_stop_serving=may_stop_serving(edits, pod, cluster),
         leaves_data=any(any(edit.lost_data(pod)) for edit in edits),
     )
 
 
 def price_for_own_pod(candidate: Candidate, wording: Wording) -> Candidate:
-    """Price a candidate that is made for a pod of its own, and keep that pod for its words."""
-    return replace(candidate if candidate.harm else with_price(candidate, wording), context=wording)
+    """Price a candidate that is for a particular pod, and keep `wording` to describe it later.
+
+    A harmful candidate is never offered, and so needs no price.
+    """
+    priced = candidate if candidate.harm else with_price(candidate, wording)
+    return replace(priced, context=wording)

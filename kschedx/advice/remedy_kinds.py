@@ -1,4 +1,9 @@
-"""The kinds of fixes in the order of preference, and the side from which each solves a problem."""
+"""The kinds of fixes, such as uncordoning a node or lowering a request, from best to worst.
+
+The order of `RemedyKind` decides which of two equally good fixes is shown first. Each kind also has
+a `Side`, which says whether it changes the workload, the cluster or other pods, and an `Approach`,
+which is a coarser category for JSON reports.
+"""
 
 import enum
 from typing import Final
@@ -51,27 +56,29 @@ class RemedyKind(enum.IntEnum):
 
     @property
     def side(self) -> "Side":
-        return _ROWS[self][0]
+        side, _ = _SIDE_AND_APPROACH[self]
+        return side
 
     @property
     def approach(self) -> "Approach":
-        return _ROWS[self][1]
+        _, approach = _SIDE_AND_APPROACH[self]
+        return approach
 
     @property
     def is_repair(self) -> bool:
-        """Whether such a step removes a cause, so that it counts even if it cannot be simulated."""
+        """Whether this kind of fix removes a cause, and so counts even if it is not simulated."""
         return self <= RemedyKind.CREATE_MISSING or self is RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM
 
 
 class Side(enum.Enum):
-    """What a fix changes."""
+    """What a fix changes. An answer prefers fixes of different sides, to give the user a choice."""
 
     WORKLOAD = enum.auto()
-    """Its requests, rules, tolerations, strategy or replicas, or its last change."""
+    """The workload's requests, rules, tolerations, strategy or replicas, or its last change."""
     CLUSTER = enum.auto()
     """Nodes, pools, limits, quotas, budgets or components."""
     NEIGHBOURS = enum.auto()
-    """Who gets the room."""
+    """The other pods that compete for room, as by evicting or stopping them."""
 
 
 class Approach(enum.IntEnum):
@@ -92,7 +99,7 @@ class Approach(enum.IntEnum):
     LOSE_DATA = 9
 
 
-_ROWS: Final = {
+_SIDE_AND_APPROACH: Final = {
     RemedyKind.REPAIR_COMPONENT: (Side.CLUSTER, Approach.REPAIR),
     RemedyKind.CORRECT_VALUE: (Side.WORKLOAD, Approach.CORRECT),
     RemedyKind.WAIT: (Side.CLUSTER, Approach.WAIT),

@@ -1,4 +1,9 @@
-"""Repetition: what happens if that which led to a problem comes again after a fix."""
+"""Whether a fix lasts: the result of repeating, after the fix, what led to the problem.
+
+A fix may let one rollout or drain finish, while the next one gets stuck in the same way. This
+module has the result of such a second simulation, and the row that tells the user about it, such as
+"Lasts  no: the next rollout gets stuck, because a new pod fits no node".
+"""
 
 import enum
 from collections.abc import Iterator
@@ -12,23 +17,27 @@ from kschedx.replay.simulate.outcome import Outcome, Stop, StopCode
 
 
 class Occasion(enum.Enum):
-    """What is repeated."""
+    """The event that is simulated after the fix."""
 
     ROLLOUT = enum.auto()
     DRAIN = enum.auto()
     RELEASE = enum.auto()
-    """The pods that the fix has held back return."""
+    """The pods that the fix has stopped for a time, as by suspending their Job, come back."""
 
 
 class Repetition(Record):
-    """The result of one such simulation."""
+    """The result of simulating the next rollout, drain or return of pods after a fix."""
 
     occasion: Occasion
     lasts: bool
+    """Whether the problem stays away."""
     stop: Stop | None = None
-    """What stops the rollout."""
+    """What stops the next rollout; None if no rollout gets stuck."""
     budgets: tuple[str, ...] = ()
-    """The budgets that block the drain. Without any, it takes the workload down."""
+    """The PodDisruptionBudgets that block the next drain.
+
+    If a drain has none and the fix does not last, that drain takes the workload down instead.
+    """
     is_of_several: bool = False
     """Whether several workloads have blocked the first drain."""
     is_scaled_back: bool = False
@@ -37,33 +46,41 @@ class Repetition(Record):
     """False if another order of events, or an operator, may keep the problem away."""
 
 
-_FATES: Final = {
+_NEW_POD_FATES: Final = {
     StopCode.NO_NODE: "fits no node",
     StopCode.REFUSED: "is refused",
     StopCode.CANNOT_START: "cannot start",
 }
+"""What happens to the new pod of a stuck rollout, as the end of a sentence."""
 
 
 def lasts_rows(repetition: Repetition | None, outcome: Outcome | None) -> Iterator[Row]:
-    """Yield the Lasts row of a stopgap. A later problem of another kind is a detail."""
+    """Yield the Lasts row of a fix that does not last.
+
+    Otherwise, if a later rollout would stop for a reason that is new, yield a note for --details.
+    """
     if repetition and not repetition.lasts:
-        yield Row(Label.LASTS, f"no: {_relapse(repetition)}", is_replayed=True)
+        yield Row(Label.LASTS, f"no: {_describe_relapse(repetition)}", is_replayed=True)
     elif outcome and (stop := outcome.next_rollout):
         obstacle = describe_stop(stop, "its first pod")
         yield Row(Label.NOTE, f"a later rollout would stop: {obstacle}", is_detail=True)
 
 
-def _relapse(found: Repetition) -> str:
-    if found.occasion is Occasion.RELEASE:
+def _describe_relapse(repetition: Repetition) -> str:
+    """Return a clause that says how the problem comes back."""
+    if repetition.occasion is Occasion.RELEASE:
         return "once its pods are back, they preempt others again, which then stay Pending"
-    if found.stop is not None:
-        gets = "gets" if found.is_certain else "can get"
-        return f"the next rollout {gets} stuck, because a new pod {_FATES[found.stop.code]}"
-    if not found.budgets:
+    if repetition.stop is not None:
+        gets = "gets" if repetition.is_certain else "can get"
+        fate = _NEW_POD_FATES[repetition.stop.code]
+        return f"the next rollout {gets} stuck, because a new pod {fate}"
+    if not repetition.budgets:
         return "the drain of its next node takes it down"
-    budgets = inflect(len(found.budgets), "the budget", "the budgets")
-    if found.is_of_several:
-        budgets = noun_and_names("PodDisruptionBudget", found.budgets)
-    blocks = inflect(len(found.budgets), "blocks", "block") if found.is_certain else "may block"
-    start = "without the extra replica, " if found.is_scaled_back else ""
-    return f"{start}{budgets} {blocks} the next node's drain again"
+    count = len(repetition.budgets)
+    if repetition.is_of_several:
+        budgets = noun_and_names("PodDisruptionBudget", repetition.budgets)
+    else:
+        budgets = inflect(count, "the budget", "the budgets")
+    blocks = inflect(count, "blocks", "block") if repetition.is_certain else "may block"
+    condition = "without the extra replica, " if repetition.is_scaled_back else ""
+    return f"{condition}{budgets} {blocks} the next node's drain again"

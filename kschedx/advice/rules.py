@@ -1,4 +1,10 @@
-"""The one list of rules for the fixes of every command: when one is called for, and the laws."""
+"""The rules that decide which possible fixes (candidates) are offered, for every command.
+
+A fix can work in a simulation and still be bad advice, such as buying a node when a misspelt label
+could be corrected. Each entry of `FIX_RULES` has a name, a reason for the user, and a condition
+that is true if a candidate breaks the rule. Such a candidate is dropped, or with `keeps_detail`
+shown only with --details. A condition finds the competing candidates in `problem.others`.
+"""
 
 from functools import partial
 from typing import Final
@@ -55,38 +61,50 @@ from kschedx.model.cluster.claims import exclusive_claims
 from kschedx.model.cluster.mutations.example import stored_workload
 
 _MANY_WORKLOADS: Final = 8
-"""A fix that leaves this many with the same risk is only an example, and one will do."""
+"""A fix that leaves this many workloads with the same risk is partial, even if none is better."""
 
 
 def _helps_only_some(candidate: Candidate, problem: ProblemFacts) -> bool:
+    """Return whether the candidate leaves pods or workloads with the problem.
+
+    Unless it leaves very many, that counts only if another candidate solves the whole problem.
+    """
     if candidate.still_at_risk >= _MANY_WORKLOADS:
         return True
     is_asked_for = candidate.edits == (problem.asked_priority,)
-    whole = [other for other in problem.others if other.complete and not other.rule]
-    alike = (other for other in whole if other.remedy_kind <= candidate.remedy_kind)
-    if candidate.still_at_risk and any(not (e.still_at_risk or any(e.losses())) for e in alike):
-        return True
-    return candidate.is_partial and not is_asked_for and any(whole)
+    working = [other for other in problem.others if other.complete and not other.rule]
+    if candidate.still_at_risk:
+        for other in working:
+            is_kind_as_good = other.remedy_kind <= candidate.remedy_kind
+            if is_kind_as_good and not (other.still_at_risk or any(other.losses())):
+                return True
+    return candidate.is_partial and not is_asked_for and any(working)
 
 
-def _may_be_defeated(candidate: Candidate, problem: ProblemFacts) -> bool:
+def _depends_on_unknown_field(candidate: Candidate, problem: ProblemFacts) -> bool:
+    """Return whether a field that the input lacks could keep the candidate from working."""
     evidence = problem.investigation.evidence if problem.investigation else None
     if evidence is None or not evidence.snapshot.unknown:
         return False
     return not is_certain(candidate, evidence)
 
 
-def _runs_twice(candidate: Candidate, problem: ProblemFacts) -> bool:
+def _runs_exclusive_app_twice(candidate: Candidate, problem: ProblemFacts) -> bool:
+    """Return whether the candidate adds a pod to a workload that must have its volume to itself.
+
+    A surge in a rollout does that, and so does an extra replica for a drain.
+    """
     for edit in candidate.edits:
-        item = problem.workload if isinstance(edit, SetStrategy) and edit.max_surge else None
+        workload = problem.workload if isinstance(edit, SetStrategy) and edit.max_surge else None
         if isinstance(edit, AddReplicaForDrain) and problem.cluster:
-            item = stored_workload(edit.owner, problem.cluster.snapshot)
-        if exclusive_claims(item):
+            workload = stored_workload(edit.owner, problem.cluster.snapshot)
+        if exclusive_claims(workload):
             return True
     return False
 
 
 def _repeats_correction(candidate: Candidate, problem: ProblemFacts) -> bool:
+    """Return whether the candidate is a correction, and another corrects the change itself."""
     if corrects_mistake(candidate) or candidate.keeps_purpose:
         return False
     corrects = any(edit.corrects for edit in candidate.edits)
@@ -96,13 +114,19 @@ def _repeats_correction(candidate: Candidate, problem: ProblemFacts) -> bool:
 
 
 def _works_around_mistake(candidate: Candidate, problem: ProblemFacts) -> bool:
-    """Return whether it bends the nodes to a value that another fix corrects."""
+    """Return whether the candidate accommodates a wrong value that another fix corrects.
+
+    An example is giving a node the misspelt label that the pod selects.
+    """
     for other in problem.others:
-        if other.complete and other.edits[0].corrects and not corrects_mistake(other):
-            added = [edit for edit in candidate.edits if edit not in other.edits]
-            tolerates = AddToleration.code not in other.codes and AddToleration in map(type, added)
-            if tolerates or any(map(_provides_value, added)):
-                return True
+        is_correction = other.complete and other.edits[0].corrects and not corrects_mistake(other)
+        if not is_correction:
+            continue
+        extra_edits = [edit for edit in candidate.edits if edit not in other.edits]
+        if AddToleration.code not in other.codes and AddToleration in map(type, extra_edits):
+            return True
+        if any(map(_provides_value, extra_edits)):
+            return True
     return False
 
 
@@ -113,25 +137,35 @@ def _provides_value(edit: Edit) -> bool:
     return isinstance(edit, LabelNode | LabelNodes)
 
 
-def _only_points_elsewhere(candidate: Candidate, problem: ProblemFacts) -> bool:
+def _only_inspects_refusal(candidate: Candidate, problem: ProblemFacts) -> bool:
+    """Return whether the API server refuses the change, and the candidate changes nothing."""
     step = candidate.manual_step
     return problem.is_refusal and step is not None and not step.changes
 
 
 def has_needless_edit(candidate: Candidate, problem: ProblemFacts) -> bool:
-    """Return whether another candidate is as good with only some of its edits."""
-    return any(
-        set(other.edits) < set(candidate.edits)
-        and other.complete >= candidate.complete
-        and other.losses() <= candidate.losses()
-        for other in problem.others
-        if len(other.edits) < len(candidate.edits)
-    )
+    """Return whether another candidate is as good with only some of this candidate's edits."""
+    for other in problem.others:
+        if len(other.edits) >= len(candidate.edits):
+            continue
+        is_subset = set(other.edits) < set(candidate.edits)
+        if (
+            is_subset
+            and other.complete >= candidate.complete
+            and other.losses() <= candidate.losses()
+        ):
+            return True
+    return False
 
 
 def _is_last_resort(candidate: Candidate, problem: ProblemFacts) -> bool:
+    """Return whether the candidate leaves a workload short of pods, or loses data.
+
+    Downtime counts too, if the simulation could not tell whether the candidate helps.
+    """
     is_priority = candidate.complete and isinstance(candidate.edits[0], RaisePriority)
-    if takes_back(candidate, problem) or (is_priority and problem.pod):  # it has its own rules
+    # Undoing the change that is to blame may cost pods, and a priority has rules of its own.
+    if takes_back(candidate, problem) or (is_priority and problem.pod):
         return False
     if corrects_mistake(candidate) or candidate.edits == (problem.asked_priority,):
         return False
@@ -139,18 +173,24 @@ def _is_last_resort(candidate: Candidate, problem: ProblemFacts) -> bool:
     kind = candidate.remedy_kind
     is_doubtful = candidate.replayed and not (candidate.reaches_goal or candidate.is_partial)
     # Harm that happens anyway is excused, unless more of the same remedy prevents it.
-    alike = (e for e in problem.others if e.complete and set(e.codes) == set(candidate.codes))
-    is_avoidable = any(not (each.rule or each.losses().short) for each in alike)
+    same_remedies = (
+        other
+        for other in problem.others
+        if other.complete and set(other.codes) == set(candidate.codes)
+    )
+    is_avoidable = any(not (other.rule or other.losses().short) for other in same_remedies)
+    excused_count = 0 if is_avoidable else candidate.short_anyway
     return (
-        losses.short > (0 if is_avoidable else candidate.short_anyway)
+        losses.short > excused_count
         or (kind is RemedyKind.LOSE_DATA and not candidate.repairs_cause)
         or (is_doubtful and any(losses))
     )
 
 
 _before_simulation = partial(FixRule, needs_simulation=False)
+"""Makes a rule whose condition can be checked before the candidate is simulated."""
 FIX_RULES: Final = (
-    # Is it called for?
+    # The fix must suit the problem.
     _before_simulation(
         "suits-the-cause", "It does not remove the diagnosed cause.", conditions.misses_cause
     ),
@@ -297,21 +337,25 @@ FIX_RULES: Final = (
         called_for.is_needless,
         keeps_detail=True,
     ),
+    # These have no condition: the searches for fixes find out whether they are broken.
     DEEP_CUT,
     DESTROYS,
     LEFT_TO_MOVES,
     ONLY_MOVES,
     TOO_COSTLY,
     DOES_NOT_HELP,
-    # Law 1: it answers the verdict.
+    # The laws hold for every kind of fix.
+    # Law 1: the fix is for the risk that the answer's verdict names.
     LESSER_RISK,
-    # Law 2: it is whole.
+    # Law 2: the fix solves the whole problem.
     FixRule("whole", "It helps only some pods or workloads.", _helps_only_some, keeps_detail=True),
-    # Law 3: it is true as printed.
+    # Law 3: the fix works as it is printed.
     _before_simulation(
         "not-provable", "The input lacks the fields that would prove it.", conditions.is_unprovable
     ),
-    FixRule("unknown-field", "A field that the input lacks could defeat it.", _may_be_defeated),
+    FixRule(
+        "unknown-field", "A field that the input lacks could defeat it.", _depends_on_unknown_field
+    ),
     FixRule(
         "undone-by-helm",
         "Helm would undo a patch, and no value of the chart is known to make it.",
@@ -319,17 +363,19 @@ FIX_RULES: Final = (
         keeps_detail=True,
     ),
     OTHER_ORDER,
-    # Law 4: it respects a choice.
+    # Law 4: the fix respects a deliberate setting of the workload.
     _before_simulation(
-        "respects-a-choice", "An app with Recreate and a volume must not run twice.", _runs_twice
+        "respects-a-choice",
+        "An app with Recreate and a volume must not run twice.",
+        _runs_exclusive_app_twice,
     ),
-    # Law 5: it keeps the user's purpose.
+    # Law 5: the fix keeps the purpose of the user's change.
     FixRule(
         "keeps-the-purpose",
         "It removes the risk only because the change is then refused.",
         lambda candidate, _: candidate.gets_change_refused,
     ),
-    # Law 6: it copies what works.
+    # Law 6: a wrong value is corrected, and not worked around.
     _before_simulation(
         "copies-what-works",
         "It changes nodes or adds a toleration, although a value can be corrected.",
@@ -337,13 +383,13 @@ FIX_RULES: Final = (
     ),
     FixRule("same-result", "Another fix gives the template the same values.", has_plainer_twin),
     FixRule("corrected-in-change", "The change itself can be corrected.", _repeats_correction),
-    # Law 7: a refusal is an answer like the others.
+    # Law 7: a change that the API server refuses gets a real fix, like any other problem.
     FixRule(
         "answers-a-refusal",
         "A refusal gets a correction, and not another command to look at.",
-        _only_points_elsewhere,
+        _only_inspects_refusal,
     ),
-    # Is it worth its place?
+    # The fix must be worth one of the few places in the answer.
     FixRule("needless-edit", "A part of it is enough.", has_needless_edit),
     FixRule(
         "last-resort",
@@ -355,7 +401,8 @@ FIX_RULES: Final = (
     NO_PLACE,
     FixRule(LONGER_SEARCH, "Only the longer search of --all-fixes finds it.", keeps_detail=True),
 )
-"""A candidate loses by the first rule that it breaks."""
+"""All rules. The first one that a candidate breaks is given as the reason to leave it out."""
 
 
 REASONS: Final = {rule.name: rule.reason for rule in FIX_RULES}
+"""The sentence for users of each rule, by the rule's name."""

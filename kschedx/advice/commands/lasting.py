@@ -1,9 +1,14 @@
 """Works out where to make a fix's change so that no operator or deployment tool reverts it.
 
-Commands whose change would be reverted are removed from the fix.
+A step is the instruction for one edit of a fix, usually a `kubectl patch`. If Argo CD would revert
+that patch, the step loses its command, and an "In git" row says where to make the change instead.
+If an operator manages the pod, the step is redirected to the operator's custom resource.
+
+`make_lasting` is the entry point. In all functions, `wording` holds the fix's pod and cluster, and
+`operated` names a custom resource, with what kschedx knows about its kind.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
 from kschedx.advice.commands.operator_jobs import RecreateJob
@@ -36,7 +41,7 @@ from kschedx.model.cluster.operators import (
     whole_resource,
 )
 from kschedx.model.cluster.ownership import controller_chain, template_owner, top_controller_of
-from kschedx.model.cluster.printed_commands import await_revision_command
+from kschedx.model.cluster.printed_commands import ResourcePatch, await_revision_command
 from kschedx.model.cluster.references import ObjectIdentity
 from kschedx.model.cluster.scalers import scaler_of
 from kschedx.model.cluster.template_differences import node_rules
@@ -51,6 +56,7 @@ _EFFECT_ROWS: Final = {
     TakesEffect.AFTER_RESTART: Row(Label.NOTE, "takes effect when you restart the machine"),
     TakesEffect.BY_RESTARTING: Row(Label.HARM, "stops the application, and starts it again"),
 }
+"""The row that says how a change of a custom resource reaches its pods, for the unusual ways."""
 _MUST_PRODUCE: Final = "the resource must produce this in the"
 """The start of the heading of a diff whose fields are not those of the custom resource."""
 
@@ -60,6 +66,7 @@ class Lasting(Record):
 
     step: Step
     rows: tuple[Row, ...] = ()
+    """The advice: where to make the change, and what to expect from making it there."""
     diff: Diff | None = None
     """The same change as a diff of the operator's custom resource, if that embeds a pod spec."""
     may_keep_pod: bool = False
@@ -67,7 +74,7 @@ class Lasting(Record):
 
     @property
     def owner_rows(self) -> tuple[Row, ...]:
-        """The rows that say where the change lasts."""
+        """The "In git" rows, which say where to make the change."""
         return tuple(row for row in self.rows if row.label is Label.IN_GIT)
 
 
@@ -86,34 +93,63 @@ def make_lasting(step: Step, wording: Wording, earlier: Sequence[Edit] = ()) -> 
     snapshot = wording.cluster.snapshot
     if target is None or target.kind in ("Node", KUBELET):
         return Lasting(step)
-    if edit is not None and (other := edit.for_neighbour(snapshot)):
-        place = make_lasting(replace(step, edit=other[0]), replace(wording, pod=other[1]))
+    if edit is not None and (neighbour := edit.for_neighbour(snapshot)):
+        # The edit changes another workload, so the owners of that workload's pod decide.
+        neighbour_edit, neighbour_pod = neighbour
+        advice = make_lasting(
+            replace(step, edit=neighbour_edit), replace(wording, pod=neighbour_pod)
+        )
         # The neighbour's pods run, so there is no Pending one to delete.
-        return replace(place, step=replace(place.step, edit=edit), may_keep_pod=False)
+        return replace(advice, step=replace(advice.step, edit=edit), may_keep_pod=False)
+
     item = find_object(target, snapshot)
-    if edit is not None and (scaled := _in_autoscaler(step, edit.scales_to, item, wording)):
-        return scaled
-    if item is not None and not step.patch:
-        in_template = step.command or target.kind not in WORKLOADS_BY_NAME
-        # An operator's StatefulSet does not yet have a change that is only planned.
-        is_planned = wording.new and operator_of_pod(wording.pod, snapshot) is not None
-        if not (in_template or is_planned) or target.kind == "PersistentVolumeClaim":
-            return Lasting(step)  # no manifest has the field
-    owners = [(each.kind, each.name) for each in controller_chain(wording.pod, snapshot)]
-    if top := top_controller_of(wording.pod, snapshot):
-        owners.append((top.kind, top.name))
-    is_pods_owner = (
-        target.namespace == wording.pod.namespace and (target.kind, target.name) in owners
-    )
+    replicas = None if edit is None else edit.scales_to
+    if redirected := _redirect_to_autoscaler(step, replicas, item, wording):
+        return redirected
+    if item is not None and not step.patch and _is_in_no_manifest(step, target, wording):
+        return Lasting(step)
+
+    is_pods_owner = _is_owner_of_pod(target, wording)
     operated = (
         operator_of_pod(wording.pod, snapshot) if is_pods_owner else item and operator_of(item)
     )
     if operated and not (edit is not None and edit.in_custom_resource):
         edits = () if edit is None else (*earlier, edit)
-        return _in_operator(step, edits, operated, wording, is_pods_owner=is_pods_owner)
-    source = managed_by(item, snapshot, only=_only_operation(step, item)) if item else None
+        return _redirect_to_custom_resource(
+            step, edits, operated, wording, is_pods_owner=is_pods_owner
+        )
+    if item is None:
+        return Lasting(step)
+    return _advise_on_direct_change(step, target, item, wording)
+
+
+def _is_in_no_manifest(step: Step, target: ObjectIdentity, wording: Wording) -> bool:
+    """Return whether no manifest has the field that a step without a patch is to change."""
+    # If a workload gets neither a patch nor a command, the field is not in its template. Something
+    # else, such as an admission webhook, adds it to the pods.
+    is_in_template = step.command or target.kind not in WORKLOADS_BY_NAME
+    # An operator's StatefulSet does not yet have a change that is only planned.
+    is_planned = wording.new and operator_of_pod(wording.pod, wording.cluster.snapshot) is not None
+    return not (is_in_template or is_planned) or target.kind == "PersistentVolumeClaim"
+
+
+def _is_owner_of_pod(target: ObjectIdentity, wording: Wording) -> bool:
+    """Return whether `target` is one of the controllers above the fix's pod."""
+    pod = wording.pod
+    snapshot = wording.cluster.snapshot
+    owners = [(owner.kind, owner.name) for owner in controller_chain(pod, snapshot)]
+    if top_owner := top_controller_of(pod, snapshot):
+        owners.append((top_owner.kind, top_owner.name))
+    return target.namespace == pod.namespace and (target.kind, target.name) in owners
+
+
+def _advise_on_direct_change(
+    step: Step, target: ObjectIdentity, item: Object, wording: Wording
+) -> Lasting:
+    """Name the tool that deploys `item`, and drop a command that would be reverted or refused."""
+    source = managed_by(item, wording.cluster.snapshot, only=_only_operation(step, item))
     rows = _source_rows(source)
-    is_refused = item is not None and _is_refused(step, item, wording)
+    is_refused = _is_refused_by_kueue(step, item, wording)
     if source is not None:
         step = replace(
             step, deployed_by=source.name, command="" if source.reverts else step.command
@@ -126,7 +162,11 @@ def make_lasting(step: Step, wording: Wording, earlier: Sequence[Edit] = ()) -> 
 
 
 def _only_operation(step: Step, item: Object) -> str:
-    if {each["op"] for each in step.patch} - {"test"} == {"remove"}:
+    """Return "remove" or "add" if the step's patch only removes or only adds fields; else "".
+
+    That matters because some tools leave a field alone if their manifest does not set it.
+    """
+    if {operation["op"] for operation in step.patch} - {"test"} == {"remove"}:
         return "remove"
     return "add" if _only_adds_fields(step, item) else ""
 
@@ -136,40 +176,51 @@ def _only_adds_fields(step: Step, item: Object) -> bool:
     if not isinstance(item, Rollable):
         return False
     spec = as_document(item.template.spec)
-    start = "/spec/template/spec/"
-    changes = [(each["op"], each["path"]) for each in step.patch if each["op"] != "test"]
-    names = [path.removeprefix(start) if op == "add" else "/" for op, path in changes]
-    return bool(names) and all("/" not in name and name not in spec for name in names)
+    changes = [operation for operation in step.patch if operation["op"] != "test"]
+    for operation in changes:
+        field = operation["path"].removeprefix("/spec/template/spec/")
+        if operation["op"] != "add" or "/" in field or field in spec:
+            return False
+    return bool(changes)
 
 
-def with_deletion(places: list[Lasting], edits: Sequence[Edit], wording: Wording) -> list[Lasting]:
-    """End the patches of a custom resource by deleting its Pending pod or Job, if that would stay.
+def with_deletion(steps: list[Lasting], edits: Sequence[Edit], wording: Wording) -> list[Lasting]:
+    """Append a step that deletes the Pending pod or its Job, if the operator would keep that.
 
-    The deletion waits until the operator has passed the change on to the pod's StatefulSet.
+    `steps` are the steps of a fix, and `edits` those of its edits that are made in a custom
+    resource. The deletion waits until the operator has passed the change on to the pod's
+    StatefulSet, because the new pod would otherwise get the old settings again.
     """
     pod = wording.pod
     snapshot = wording.cluster.snapshot
-    item = template_owner(pod, snapshot)
-    top = operator_of_pod(pod, snapshot)
-    real = snapshot.get(Pod, pod.key)
-    changes = [e for e in edits if isinstance(e, PodEdit)]
-    if not (top and changes and real and real.pending):
-        return places
-    if job := RecreateJob.of(pod, snapshot):
-        return [*places, Lasting(job.step(pod, wording.cluster))]
-    row = REPLACEMENTS.get((top.group, top.kind), UNLISTED)
-    wait = ""
-    may_keep_pod = top.known.then is not TakesEffect.BY_ITSELF
-    if isinstance(item, StatefulSet) and may_keep_pod and not item.replaces_waiting_pods:
-        wait = await_revision_command(item.namespace, item.name, item.status.update_revision)
-    elif not (row.ignores_priority and all(isinstance(e, RaisePriority) for e in changes)):
-        return places
-    step = replace(RecreatePods((pod.key,)).step(pod, wording.cluster), prerequisite=wait)
-    others = (place for place in places if place.step.code != step.code)
-    return [*others, Lasting(step, (Row(Label.NOTE, row.delay),) if row.delay else ())]
+    workload = template_owner(pod, snapshot)
+    operated = operator_of_pod(pod, snapshot)
+    stored_pod = snapshot.get(Pod, pod.key)
+    pod_edits = [edit for edit in edits if isinstance(edit, PodEdit)]
+    if not (operated and pod_edits and stored_pod and stored_pod.pending):
+        return steps
+    if recreate_job := RecreateJob.of(pod, snapshot):
+        return [*steps, Lasting(recreate_job.step(pod, wording.cluster))]
+
+    replacement = REPLACEMENTS.get((operated.group, operated.kind), UNLISTED)
+    may_keep_pod = operated.known.then is not TakesEffect.BY_ITSELF
+    if isinstance(workload, StatefulSet) and may_keep_pod and not workload.replaces_waiting_pods:
+        wait_command = await_revision_command(
+            workload.namespace, workload.name, workload.status.update_revision
+        )
+    elif replacement.ignores_priority and all(isinstance(e, RaisePriority) for e in pod_edits):
+        wait_command = ""  # this operator replaces no pod just for a new priority class
+    else:
+        return steps
+    deletion = RecreatePods((pod.key,)).step(pod, wording.cluster)
+    deletion = replace(deletion, prerequisite=wait_command)
+    other_steps = (lasting for lasting in steps if lasting.step.code != deletion.code)
+    notes = (Row(Label.NOTE, replacement.delay),) if replacement.delay else ()
+    return [*other_steps, Lasting(deletion, notes)]
 
 
-def _is_refused(step: Step, item: Object, wording: Wording) -> bool:
+def _is_refused_by_kueue(step: Step, item: Object, wording: Wording) -> bool:
+    """Return whether Kueue's webhook would refuse the step's patch of `item`."""
     if QUEUE_LABEL not in item.metadata.labels:
         return False
     from kschedx.model.cluster.kueue_webhook import refused_by_kueue
@@ -187,21 +238,30 @@ def template_source(manual: ManualStep, wording: Wording) -> Lasting:
     if operated := operator_of_pod(pod, snapshot):
         if manual.prefers_anti_affinity:
             step = replace(step, target=ObjectIdentity.of(pod))
-            return _in_operator(step, [manual], operated, wording, is_pods_owner=True)
+            return _redirect_to_custom_resource(
+                step, [manual], operated, wording, is_pods_owner=True
+            )
         return Lasting(
             step, (Row(Label.IN_GIT, f"change custom resource {operated}, which manages the pod"),)
         )
-    top = top_controller_of(pod, snapshot)
-    target = ObjectIdentity(top.kind, pod.namespace, top.name) if top else ObjectIdentity.of(pod)
+    top_owner = top_controller_of(pod, snapshot)
+    target = (
+        ObjectIdentity(top_owner.kind, pod.namespace, top_owner.name)
+        if top_owner
+        else ObjectIdentity.of(pod)
+    )
     item = find_object(target, snapshot)
     source = managed_by(item, snapshot) if item is not None else None
     return Lasting(step, _source_rows(source))
 
 
-def _in_autoscaler(
+def _redirect_to_autoscaler(
     step: Step, replicas: int | None, item: Object | None, wording: Wording
 ) -> Lasting | None:
-    """Redirect a change of replicas to the autoscaler that would revert it; None without one."""
+    """Redirect a step that scales `item` to `replicas` to the autoscaler that would revert it.
+
+    Return None if the step does not scale anything, or if the workload has no autoscaler.
+    """
     target = step.target
     snapshot = wording.cluster.snapshot
     if replicas is None or target is None or not (scaler := scaler_of(target, snapshot)):
@@ -214,65 +274,114 @@ def _in_autoscaler(
     return Lasting(replace(step, scaled_by=name, command=command, patch=()), rows)
 
 
-def _in_operator(
+def _redirect_to_custom_resource(
     step: Step, edits: Sequence[Edit], operated: Operated, wording: Wording, *, is_pods_owner: bool
 ) -> Lasting:
-    """Move a step into the custom resource. `edits` ends with the step's edit, if it has one."""
+    """Redirect a step to the custom resource `operated`, whose operator would revert it.
+
+    `edits` are the fix's edits of that resource so far, and end with the step's edit if it has one.
+    `is_pods_owner` says whether the step's target is a controller of the fix's pod.
+    """
     assert step.target is not None
-    holder, places = _holder(edits[-1], wording) if is_pods_owner and edits else (None, ())
-    operated = holder or operated
-    known = operated.known
+    rule_fields: tuple[str, ...] = ()
+    if is_pods_owner and edits:
+        rule_source, rule_fields = _find_source_of_node_rules(edits[-1], wording)
+        operated = rule_source or operated
+    if operated.known.instead:
+        return _advise_without_field(step, operated, wording.pod)
+
     pod = wording.pod
     snapshot = wording.cluster.snapshot
-    if known.instead:
-        advice = f"{operated} has no field for that, so {known.instead}"
-        rows = [Row(Label.NOTE, advice)]
-        if isinstance(step.edit, PodEdit) and (diff := _pod_diff(step.edit, pod, "the Pod")):
-            rows.append(diff.row)
-        return Lasting(replace(step, owner=str(operated), command=""), tuple(rows))
     resource = snapshot.custom_resource(operated.group, operated.kind, pod.namespace, operated.name)
     source = managed_by(resource, snapshot) if resource is not None else None
-    # A patch changes one set of pods as it is stored, and has no effect while an old Job stays.
     patch = None
-    whole = None
-    job = RecreateJob.of(pod, snapshot)
-    job_stays = job and not job.step(pod, wording.cluster).command
-    is_partial = job_stays or wording.planned or (wording.several_sets and known.parts)
-    if is_pods_owner and edits and resource and not (resource.metadata.controller or is_partial):
+    joint_patch = None
+    can_patch = _is_patch_enough(operated, wording) and is_pods_owner and edits
+    if can_patch and resource and not resource.metadata.controller:
         from kschedx.advice.commands.resource_patch import resource_patch
 
         part = part_of(operated, pod)
         patch = resource_patch(resource, part, pod, edits)
-        whole = resource_patch(resource, part, pod, edits, first=0) if edits[1:] else None
+        if len(edits) > 1:
+            joint_patch = resource_patch(resource, part, pod, edits, first=0)
+    # If a tool deploys the custom resource, the change belongs in that tool's source.
     command = patch.command if patch and not source else ""
+
     edit = edits[-1] if edits else None
-    change = _resource_change(edit, operated, wording, places)
-    where = f"field {change.fields}" if change.fields else "which manages the pod"
-    where = f"change custom resource {operated}, {where}"
-    row = Row(Label.IN_GIT, where)
-    if step.command and not command:
-        text = f"{where}. Its operator may undo a change of the {step.target.kind} by kubectl"
-        row = Row(Label.IN_GIT, text, without_patch=where)
-    rows = [*_source_rows(source), row, *change.rows]
+    change = _resource_change(edit, operated, wording, rule_fields)
+    rows = [*_source_rows(source), _where_to_change_row(step, operated, change, command)]
+    rows += change.rows
     if not (command or change.diff) and (effect := _effect_diff(step, change, wording)):
         rows.append(effect.row)
-    if known.resource and (operated.group, operated.kind) not in COMPARED:
-        rows.append(Row(Label.UNSURE, NOT_COMPARED, is_detail=True))
-    if wording.new and patch and command and isinstance(patch.change, tuple):
-        rows.append(Row(Label.IN_GIT, "add it there too, as applying that replaces the whole list"))
-    if pause := pause_of(operated, pod.namespace, snapshot):
-        rows.append(Row(Label.NOTE, f"{pause}, so the change waits until you resume it"))
+    rows += _caveat_rows(operated, patch if command else None, wording)
+
     step = replace(step, owner=str(operated), command=command, resource_patch=patch)
-    step = replace(step, joint_command=whole.command) if whole else step
-    step = replace(step, deployed_by=source.name) if source else step
-    place = Lasting(step, tuple(rows), change.diff)
-    return _with_effect(place, edit, change.settings, operated, wording) if is_pods_owner else place
+    if joint_patch:
+        step = replace(step, joint_command=joint_patch.command)
+    if source:
+        step = replace(step, deployed_by=source.name)
+    advice = Lasting(step, tuple(rows), change.diff)
+    if not is_pods_owner:
+        return advice
+    return _with_effect_on_pods(advice, edit, change.settings, operated, wording)
 
 
-def _holder(edit: Edit, wording: Wording) -> tuple[Operated | None, tuple[str, ...]]:
-    """Return the resource and fields that hold the node rules that an edit changes, if known."""
-    kept = node_rules(edit.apply_to_pod(wording.pod) if isinstance(edit, PodEdit) else wording.pod)
-    changed = [rule for rule in node_rules(wording.pod) if rule not in kept]
+def _advise_without_field(step: Step, operated: Operated, pod: Pod) -> Lasting:
+    """Say what to do instead, for a custom resource that has no fields for its pods' settings."""
+    rows = [Row(Label.NOTE, f"{operated} has no field for that, so {operated.known.instead}")]
+    if isinstance(step.edit, PodEdit) and (diff := _pod_diff(step.edit, pod, "the Pod")):
+        rows.append(diff.row)
+    return Lasting(replace(step, owner=str(operated), command=""), tuple(rows))
+
+
+def _is_patch_enough(operated: Operated, wording: Wording) -> bool:
+    """Return whether a patch of the custom resource could make the whole change.
+
+    A patch changes one set of pods in the resource as it is stored now. It has no effect while a
+    Job with the old settings stays.
+    """
+    recreate_job = RecreateJob.of(wording.pod, wording.cluster.snapshot)
+    old_job_stays = recreate_job and not recreate_job.step(wording.pod, wording.cluster).command
+    changes_several_sets = wording.several_sets and operated.known.parts
+    return not (old_job_stays or wording.planned or changes_several_sets)
+
+
+def _where_to_change_row(
+    step: Step, operated: Operated, change: "_ResourceChange", command: str
+) -> Row:
+    """Return the row that names the custom resource and its field. `command` patches that."""
+    assert step.target is not None
+    fields = f"field {change.fields}" if change.fields else "which manages the pod"
+    where = f"change custom resource {operated}, {fields}"
+    if step.command and not command:  # explain why the step has lost its command
+        text = f"{where}. Its operator may undo a change of the {step.target.kind} by kubectl"
+        return Row(Label.IN_GIT, text, without_patch=where)
+    return Row(Label.IN_GIT, where)
+
+
+def _caveat_rows(
+    operated: Operated, printed_patch: ResourcePatch | None, wording: Wording
+) -> Iterator[Row]:
+    """Yield the reasons why a change of the custom resource may not work as described."""
+    if operated.known.resource and (operated.group, operated.kind) not in COMPARED:
+        yield Row(Label.UNSURE, NOT_COMPARED, is_detail=True)
+    # A tuple is a JSON patch, which is used only if items of a list change.
+    if wording.new and printed_patch and isinstance(printed_patch.change, tuple):
+        yield Row(Label.IN_GIT, "add it there too, as applying that replaces the whole list")
+    if pause := pause_of(operated, wording.pod.namespace, wording.cluster.snapshot):
+        yield Row(Label.NOTE, f"{pause}, so the change waits until you resume it")
+
+
+def _find_source_of_node_rules(
+    edit: Edit, wording: Wording
+) -> tuple[Operated | None, tuple[str, ...]]:
+    """Return the custom resource and the fields that state the node rules which an edit changes.
+
+    Return (None, ()) if the edit changes no node rule, or if the origin of one is not known.
+    """
+    edited_pod = edit.apply_to_pod(wording.pod) if isinstance(edit, PodEdit) else wording.pod
+    rules_after = node_rules(edited_pod)
+    changed = [rule for rule in node_rules(wording.pod) if rule not in rules_after]
     stated = stated_rules(wording.pod, wording.cluster.snapshot) if changed else None
     if stated is None or not all(rule in stated.paths for rule in changed):
         return None, ()
@@ -283,61 +392,81 @@ class _ResourceChange(Record):
     """An edit of a pod, as a change of its custom resource."""
 
     settings: Sequence[str]
+    """The settings of the pod that change, such as "resources" or "affinity.nodeAffinity"."""
     fields: str
     """The resource's fields in words; empty if they are not known, or the diff has them."""
     rows: tuple[Row, ...]
     diff: Diff | None
+    """The change as a diff of the pod spec that the resource embeds; None if there is none."""
 
 
 def _resource_change(
-    edit: Edit | None, operated: Operated, wording: Wording, places: Sequence[str]
+    edit: Edit | None, operated: Operated, wording: Wording, rule_fields: Sequence[str]
 ) -> _ResourceChange:
+    """Translate an edit of a pod into a change of its custom resource.
+
+    `rule_fields` are the resource's fields that state the changed node rules, if those are known.
+    """
     from kschedx.advice.commands.resource_patch import ResourceFields, changed_settings
 
-    known = operated.known
+    owner_kind = operated.known
     pod = wording.pod
     snapshot = wording.cluster.snapshot
     fields = ResourceFields.of(operated, pod, snapshot)
-    if wording.several_sets and known.parts:  # the field then has a placeholder for the set
+    if wording.several_sets and owner_kind.parts:
+        # Without one particular set of pods, the field's name has a placeholder for the set.
         fields = replace(fields, pods=None)
+
     diff = None
     settings = [REPLICAS] if edit is not None and edit.scales_to is not None else []
-    before = after = dict[str, Any]()
+    before: dict[str, Any] = {}
+    after: dict[str, Any] = {}
     if isinstance(edit, PodEdit):
-        written = pod.with_spec(priority=None)  # computed from the class, in no manifest
-        before, after = as_document(written.spec), as_document(edit.apply_to_pod(written).spec)
+        before, after = _specs_before_and_after(edit, pod)
         settings = list(changed_settings(before, after))
-        if (
-            known.pod_spec
-            and settings
-            and all(f".{NODE_AFFINITY}" in place or place.endswith(SELECTOR) for place in places)
-        ):
-            before, after = (fields.without_copies(spec, snapshot) for spec in (before, after))
+        are_pod_spec_fields = all(
+            f".{NODE_AFFINITY}" in field or field.endswith(SELECTOR) for field in rule_fields
+        )
+        if owner_kind.pod_spec and settings and are_pod_spec_fields:
+            before = fields.without_copies(before, snapshot)
+            after = fields.without_copies(after, snapshot)
             diff = diff_of(str(operated), before, after, fields.pod_spec)
     elif isinstance(edit, ManualStep) and edit.prefers_anti_affinity:
-        settings, before = [ANTI_AFFINITY], with_value({}, f"{ANTI_AFFINITY}.{REQUIRED}", [{}])
-    names, notes = fields.describe(settings, before, after)
+        # A manual step has no pod after it, so describe the removal of a required term.
+        settings = [ANTI_AFFINITY]
+        before = with_value({}, f"{ANTI_AFFINITY}.{REQUIRED}", [{}])
+
+    field_names, notes = fields.describe(settings, before, after)
     if diff is not None:
-        names = ""
-    elif places:
-        names = " and ".join(places)
+        field_names = ""
+    elif rule_fields:
+        field_names = " and ".join(rule_fields)
         notes = []
-    notes += (known.notes[each] for each in settings if each in known.notes)
+    notes += (owner_kind.notes[setting] for setting in settings if setting in owner_kind.notes)
     rows = [Row(Label.IN_GIT, note) for note in notes]
-    if settings == [REPLICAS] and not known.scales_down:
+    if settings == [REPLICAS] and not owner_kind.scales_down:
         rows.append(Row(Label.HARM, "cannot be undone, as its operator refuses to scale down"))
-    return _ResourceChange(settings, names, tuple(rows), diff)
+    return _ResourceChange(settings, field_names, tuple(rows), diff)
+
+
+def _specs_before_and_after(edit: PodEdit, pod: Pod) -> tuple[dict[str, Any], dict[str, Any]]:
+    """Return the pod's spec before and after the edit, as a manifest would have it."""
+    # The API server computes the priority from the class, so no manifest has that field.
+    written = pod.with_spec(priority=None)
+    return as_document(written.spec), as_document(edit.apply_to_pod(written).spec)
 
 
 def _pod_diff(edit: PodEdit, pod: Pod, heading: str) -> Diff | None:
-    written = pod.with_spec(priority=None)
-    before = as_document(written.spec)
-    after = as_document(edit.apply_to_pod(written).spec)
+    """Return the edit as a diff of the pod's spec; None if it changes nothing."""
+    before, after = _specs_before_and_after(edit, pod)
     return diff_of(heading, before, after, "spec") if before != after else None
 
 
 def _effect_diff(step: Step, change: _ResourceChange, wording: Wording) -> Diff | None:
-    """Return what a change of a custom resource must do to its pods or its workload."""
+    """Return a diff of what the changed custom resource must produce in its pod or workload.
+
+    It guides the user if there is neither a command nor a diff of the resource itself.
+    """
     edit = step.edit
     if isinstance(edit, PodEdit):
         return _pod_diff(edit, wording.pod, f"{_MUST_PRODUCE} Pod")
@@ -349,35 +478,51 @@ def _effect_diff(step: Step, change: _ResourceChange, wording: Wording) -> Diff 
     return None
 
 
-def _with_effect(
-    place: Lasting, edit: Edit | None, settings: Sequence[str], operated: Operated, wording: Wording
+def _with_effect_on_pods(
+    advice: Lasting,
+    edit: Edit | None,
+    settings: Sequence[str],
+    operated: Operated,
+    wording: Wording,
 ) -> Lasting:
     """Add how a change of the resource reaches the pod, and what it does to the running pods."""
     effect = operated.known.then
     pod = wording.pod
     snapshot = wording.cluster.snapshot
-    rows = list(place.rows)
+    rows = list(advice.rows)
     may_keep_pod = False
     changes_pod = isinstance(edit, PodEdit) and not wording.new
     if not wording.new and (job := RecreateJob.of(pod, snapshot)):
         rows.append(Row(Label.HARM, f"Job {job.job} must be deleted, as it keeps its old settings"))
         rows += job.rows(wording)
     elif changes_pod and effect is TakesEffect.AFTER_DELETION:
-        may_keep_pod = not any(
-            each.replaces_waiting_pods for each in controller_chain(pod, snapshot)
-        )
+        owners = controller_chain(pod, snapshot)
+        may_keep_pod = not any(owner.replaces_waiting_pods for owner in owners)
     elif changes_pod and effect in _EFFECT_ROWS:
         rows.append(_EFFECT_ROWS[effect])
-    row = REPLACEMENTS.get((operated.group, whole_resource(operated, pod).kind))
-    if row and row.ignores_priority and "priorityClassName" in settings:
-        note = f"only new pods get the priority class, as {row.operator} replaces no pod for it"
-        rows.append(Row(Label.NOTE, note, is_detail=bool(pod.metadata.uid)))
-        may_keep_pod |= bool(pod.metadata.uid)
-        changes_pod &= len(settings) > 1
-    if row and row.deletes_pods and changes_pod:
-        ready = (p for p in snapshot.all(Pod).values() if p.namespace == pod.namespace and p.ready)
-        if any(operated in operators_of_pod(other, snapshot) for other in ready):
-            rows.append(
-                Row(Label.HARM, f"{row.operator} restarts each running pod that this changes")
-            )
-    return replace(place, rows=tuple(rows), may_keep_pod=may_keep_pod)
+
+    replacement = REPLACEMENTS.get((operated.group, whole_resource(operated, pod).kind))
+    if replacement and replacement.ignores_priority and "priorityClassName" in settings:
+        operator = replacement.operator
+        note = f"only new pods get the priority class, as {operator} replaces no pod for it"
+        pod_exists = bool(pod.metadata.uid)
+        rows.append(Row(Label.NOTE, note, is_detail=pod_exists))
+        may_keep_pod |= pod_exists
+        changes_pod &= len(settings) > 1  # only another setting can make it restart pods
+    if (
+        replacement
+        and replacement.deletes_pods
+        and changes_pod
+        and _has_ready_pod(operated, wording)
+    ):
+        harm = f"{replacement.operator} restarts each running pod that this changes"
+        rows.append(Row(Label.HARM, harm))
+    return replace(advice, rows=tuple(rows), may_keep_pod=may_keep_pod)
+
+
+def _has_ready_pod(operated: Operated, wording: Wording) -> bool:
+    """Return whether the custom resource, in the namespace of the fix's pod, has a Ready pod."""
+    snapshot = wording.cluster.snapshot
+    namespace = wording.pod.namespace
+    ready = (pod for pod in snapshot.all(Pod).values() if pod.namespace == namespace and pod.ready)
+    return any(operated in operators_of_pod(pod, snapshot) for pod in ready)

@@ -1,12 +1,18 @@
-"""The command that creates a pool, for nodes that no pool of the cluster can add."""
+"""Builds the command that creates a node pool, for a fix whose nodes no existing pool can add.
+
+A fix describes new nodes as an `AddNode` edit: copies of an existing node, with some differences,
+such as more memory or another label. `NewPool` turns that into a command such as `gcloud container
+node-pools create`, and `with_machine_set` does the same for OpenShift. `wording` holds the pending
+pod and its cluster.
+"""
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final, Self
 
+from kschedx.advice.edits.accept_new_pool import AcceptNewPool
 from kschedx.advice.edits.added_nodes import (
     NEW_DOMAIN,
-    AcceptNewPool,
     AddNode,
     had_node_in_zone_of_volume,
     required_label_keys,
@@ -49,12 +55,12 @@ from kschedx.model.ecosystem.pool_options import (
     PoolOptions,
 )
 
-_PAIR: Final = lazy_compile(r"\w[\w./-]*=[\w.-]*(:\w+)?", re.ASCII)
-"""A label or a taint without anything that a cloud's command line would read as more than that."""
+_SAFE_LABEL_OR_TAINT: Final = lazy_compile(r"\w[\w./-]*=[\w.-]*(:\w+)?", re.ASCII)
+"""Matches a label or a taint that is safe to put into a cloud's command line as it is."""
 
 
 def joins_pool(edit: AddNode, wording: Wording) -> bool:
-    """Return whether the pool of the copied node can add these nodes."""
+    """Return whether the pool of the copied node can add the edit's nodes, in their zone."""
     if edit.needs_new_pool:
         return False
     zones = wording.target_pools.all_pools.by_node[edit.like].zones
@@ -68,32 +74,33 @@ class NewPool(Record, dict=True):
     edit: AddNode
     wording: Wording
     model: CloudPool
-    """The pool of the copied node."""
+    """The existing pool of the copied node, which gives the cloud and the cluster's names."""
     node: Node
     """One of the new nodes."""
 
     @classmethod
     def of(cls, edit: AddNode, wording: Wording) -> Self | None:
-        """Return the pool; None if no command creates it."""
+        """Return the pool for the edit's nodes; None if no command is known to create it."""
         model = CloudPool.of(edit.like, wording.cluster)
         if model is None or not model.kind.create:
             return None
         pool = cls(edit, wording, model, edit.empty_node(wording.cluster).node)
-        pairs = (*_pairs(pool._labels), *map(_plain, pool._taints))
-        return pool if all(map(_PAIR.fullmatch, pairs)) else None
+        pairs = (*_format_labels(pool._labels), *map(_format_taint, pool._taints))
+        return pool if all(map(_SAFE_LABEL_OR_TAINT.fullmatch, pairs)) else None
 
     @property
-    def _known(self) -> PoolOptions:
+    def _cloud_options(self) -> PoolOptions:
         return POOL_OPTIONS[self.model.kind.cloud.name]
 
     @property
     def name(self) -> str:
-        """The name by which the pod selects it, or else a placeholder."""
-        named = (("name", v) for key, v in self.edit.labels if key in self._known.name_labels)
-        return plain_names(named).get("name", NEW_POOL)
+        """The pool's name: the one that the pod selects, or else the placeholder `NEW_POOL`."""
+        name_labels = self._cloud_options.name_labels
+        names = (("name", value) for key, value in self.edit.labels if key in name_labels)
+        return plain_names(names).get("name", NEW_POOL)
 
     @cached_property
-    def _required(self) -> Mapping[str, str]:
+    def _required_labels(self) -> Mapping[str, str]:
         """The labels that the nodes must have."""
         keys = {
             *required_label_keys(self.wording.pod, self.wording.cluster),
@@ -102,143 +109,186 @@ class NewPool(Record, dict=True):
         return {key: self.node.labels[key] for key in sorted(keys & self.node.labels.keys())}
 
     @cached_property
-    def _resources(self) -> list[str]:
+    def _extended_resources(self) -> list[str]:
         """The extended resources that the pod requests."""
-        asked = self.wording.cluster.view(self.wording.pod).requests
-        return sorted(name for name, amount in asked.items() if amount and "/" in name)
+        requests = self.wording.cluster.view(self.wording.pod).requests
+        return sorted(name for name, amount in requests.items() if amount and "/" in name)
 
     @cached_property
     def _options(self) -> list[PoolOption]:
-        marks = {*_pairs(self._required), *self._resources, *dict(self.edit.room)}
-        labels = self.node.labels
-        keys = (taint.key for taint in self.node.spec.taints)
-        marks.update(_pairs({k: labels.get(k, "") for k in (*OS_LABELS, *MACHINE_LABELS, *keys)}))
-        marks.update(_pairs({k.removeprefix("beta."): v for k, v in self.edit.labels}))
+        """The command's options that the new nodes need, such as --spot. Each flag occurs once."""
+        # An option applies if the nodes have all its marks: "key=value" labels, and resources.
+        marks = {
+            *_format_labels(self._required_labels),
+            *self._extended_resources,
+            *dict(self.edit.room),
+        }
+        taint_keys = (taint.key for taint in self.node.spec.taints)
+        machine_and_taint_keys = (*OS_LABELS, *MACHINE_LABELS, *taint_keys)
+        marks.update(
+            _format_labels({key: self.node.labels.get(key, "") for key in machine_and_taint_keys})
+        )
+        # A pod may select a deprecated label, such as beta.kubernetes.io/os.
+        marks.update(
+            _format_labels({key.removeprefix("beta."): value for key, value in self.edit.labels})
+        )
         by_flag: dict[str, PoolOption] = {}
-        for option in self._known.options:
+        for option in self._cloud_options.options:
             if marks.issuperset(option.marks):
-                by_flag.setdefault(option.words.split()[0], option)
+                flag = option.words.split()[0]
+                by_flag.setdefault(flag, option)
         return list(by_flag.values())
 
     @cached_property
     def _labels(self) -> Mapping[str, str]:
-        """The required labels that do not follow from the pool's name, place and machines."""
-        implied = {*OS_LABELS, *MACHINE_LABELS, HOSTNAME}
-        implied.update(mark.partition("=")[0] for each in self._options for mark in each.marks)
-        return {
-            key: value
-            for key, value in self._required.items()
-            if not (is_zone_label(key) or key in self._known.name_labels)
-            if not (_is_reserved(key) and (key in implied or key.endswith("/region")))
-        }
+        """The required labels that do not follow from the pool's name, location and machines."""
+        implied_keys = {*OS_LABELS, *MACHINE_LABELS, HOSTNAME}
+        for option in self._options:
+            implied_keys.update(mark.partition("=")[0] for mark in option.marks)
+        labels = {}
+        for key, value in self._required_labels.items():
+            if is_zone_label(key) or key in self._cloud_options.name_labels:
+                continue
+            if _is_reserved(key) and (key in implied_keys or key.endswith("/region")):
+                continue
+            labels[key] = value
+        return labels
 
     @property
     def _taints(self) -> list[Taint]:
-        return [each for each in self.node.spec.taints if each.key not in self._known.own_taints]
+        """The taints of the new nodes, without those that the cloud adds by itself."""
+        automatic_keys = self._cloud_options.own_taints
+        return [taint for taint in self.node.spec.taints if taint.key not in automatic_keys]
 
     @property
     def later_labels(self) -> Mapping[str, str]:
-        """The labels that the pool cannot set, but kubectl can."""
-        items = self._labels.items()
-        return {k: v for k, v in items if OF_KUBERNETES.match(k) and not OF_CLOUD.match(k)}
+        """The labels that the pool cannot set, but that kubectl can add to its nodes afterwards."""
+        return {
+            key: value
+            for key, value in self._labels.items()
+            if OF_KUBERNETES.match(key) and not OF_CLOUD.match(key)
+        }
 
     def rows(self) -> Iterator[Row]:
-        """Yield the labels and taints that the pool needs. The action has its size and zone."""
-        parts = {"label": list(_pairs(self._labels)), "taint": list(map(_plain, self._taints))}
-        if needs := [f"the {noun_and_names(noun, each)}" for noun, each in parts.items() if each]:
+        """Yield a note on the labels and taints that the pool needs, if it needs any."""
+        by_noun = {
+            "label": list(_format_labels(self._labels)),
+            "taint": list(map(_format_taint, self._taints)),
+        }
+        needs = [f"the {noun_and_names(noun, names)}" for noun, names in by_noun.items() if names]
+        if needs:
             yield Row(Label.NOTE, f"the new pool needs {' and '.join(needs)}")
 
     def selector_edits(self) -> Iterator[AcceptNewPool]:
-        """Yield the edits for a pod that selects the old pool by its name."""
+        """Yield the edits that let a pod use the new pool, if it selects the old one by name."""
         if self.name != NEW_POOL:
-            return
+            return  # the pod already selects the new pool's name
         pod = self.wording.pod
-        is_too_small = dict(self.edit.room).keys() - {PODS}
-        has_others = pod.metadata.controller and len([*replicas(pod, self.wording.cluster)]) != 1
-        # Other pods of the workload may depend on the old pool's room or zones.
-        keeps_old = bool(
-            (has_others and not is_too_small) or self.edit.added_nodes(self.wording).zone
+        is_old_pool_too_small = dict(self.edit.room).keys() - {PODS}
+        has_other_replicas = (
+            pod.metadata.controller and len([*replicas(pod, self.wording.cluster)]) != 1
         )
-        for key in self._known.name_labels:
+        # Other pods of the workload may depend on the old pool's room or zones.
+        needs_old_room = has_other_replicas and not is_old_pool_too_small
+        keeps_old = bool(needs_old_room or self.edit.added_nodes(self.wording).zone)
+        for key in self._cloud_options.name_labels:
             edit = AcceptNewPool(key, NEW_POOL, keeps_old)
             if edit.apply_to_pod(pod) != pod:
                 yield edit
 
     def fill(self, step: Step, maximum: int = 0) -> Step:
-        """Give the step its command. With a `maximum`, the pool is left to the autoscaler."""
+        """Return the step with the command that creates the pool.
+
+        With a `maximum`, the pool starts empty, and the autoscaler grows it up to that size.
+        """
         edit = self.edit
         kind = self.model.kind
         zone = edit.added_nodes(self.wording).zone
         if kind.cloud is GOOGLE:  # or else each of the cluster's zones gets that many nodes
             zone = zone or self.node.labels.get(ZONE, NEW_DOMAIN)
-        labels = _pairs({k: v for k, v in self._labels.items() if not _is_reserved(k)})
+        labels = _format_labels(
+            {key: value for key, value in self._labels.items() if not _is_reserved(key)}
+        )
+        old_zones = self.wording.target_pools.all_pools.by_node[edit.like].zones
         values = {
             "new_pool": self.name,
             **self._machine_values(),
-            **_zone_values(zone, self.wording.target_pools.all_pools.by_node[edit.like].zones),
+            **_zone_values(zone, old_zones),
             **_size_values(0 if maximum else edit.count_at_once or edit.count, maximum),
             "labels": ",".join(labels),
             "label_words": tuple(labels) or "",
-            "taints": ",".join(map(_plain, self._taints)),
-            "eks_taints": tuple(map(_for_eks, self._taints)) or "",
+            "taints": ",".join(map(_format_taint, self._taints)),
+            "eks_taints": tuple(map(_format_taint_for_eks, self._taints)) or "",
         }
         if kind is EKS and zone:
             values["subnet_id"] = "SUBNET_IN_ZONE"
         template = " ".join((kind.create, *(option.words for option in self._options)))
         step = self.model.fill(step, (template,), values)
-        return replace(step, hints=(*self._rows(), *step.hints))
+        return replace(step, hints=(*self._hint_rows(), *step.hints))
 
     def _machine_values(self) -> Values:
-        changed = dict(self.edit.labels)
-        room = dict(self.edit.room)
-        has_flag = any(PODS in option.marks for option in self._options)
-        is_other = room.keys() - ({PODS} if has_flag else set()) or changed.keys() & MACHINE_LABELS
-        machine = (changed if is_other else self.node.labels).get(INSTANCE_TYPE, "")
+        """Return the command's values for the machine type, its GPUs and its maximum of pods."""
+        changed_labels = dict(self.edit.labels)
+        larger_resources = dict(self.edit.room)
+        # If the cloud has an option for the number of pods, more of them need no other machine.
+        has_max_pods_option = any(PODS in option.marks for option in self._options)
+        needs_larger_machine = larger_resources.keys() - ({PODS} if has_max_pods_option else set())
+        needs_other_machine = needs_larger_machine or changed_labels.keys() & MACHINE_LABELS
+        labels = changed_labels if needs_other_machine else self.node.labels
+        machine_type = labels.get(INSTANCE_TYPE, "")  # if empty, the command gets a placeholder
         gpu_type = self.node.labels.get(GKE_GPU_TYPE, "")
-        sizes = {**self.wording.cluster.nodes[self.edit.like].allocatable, **room}
-        gpus = sizes.get(NVIDIA_GPU) or 1
+        allocatable = {**self.wording.cluster.nodes[self.edit.like].allocatable, **larger_resources}
+        gpus = allocatable.get(NVIDIA_GPU) or 1
         return {
-            **plain_names((("machine_type", machine), ("gpu_type", gpu_type))),
+            **plain_names((("machine_type", machine_type), ("gpu_type", gpu_type))),
             "gpus": 1 << (gpus - 1).bit_length(),  # GKE attaches 1, 2, 4, 8 or 16
-            "max_pods": room.get(PODS, 0),
+            "max_pods": larger_resources.get(PODS, 0),
         }
 
-    def _rows(self) -> Iterator[Row]:
+    def _hint_rows(self) -> Iterator[Row]:
+        """Yield what the user should know before running the command."""
         nodes = self.wording.cluster.nodes.values()
-        unset = _pairs({key: value for key, value in self._labels.items() if OF_CLOUD.match(key)})
+        unset = _format_labels(
+            {key: value for key, value in self._labels.items() if OF_CLOUD.match(key)}
+        )
         if unset:
             yield Row(Label.UNSURE, f"whether its nodes get {join_all(unset)}, which no pool sets")
         yield from (Row(Label.NOTE, option.note) for option in self._options if option.note)
-        for name in self._resources:
+        for name in self._extended_resources:
             is_offered = any(node.allocatable.get(name) for node in nodes)
-            if not (is_offered or name in self._known.own_resources):
+            if not (is_offered or name in self._cloud_options.own_resources):
                 yield Row(Label.NOTE, f"the nodes need a device plugin to offer {name}")
         yield Row(Label.NOTE, "the new pool gets the cloud's defaults for all else")
 
 
 def _is_reserved(key: str) -> bool:
+    """Return whether a label's key is in a domain of a cloud, a node agent or Kubernetes."""
     return bool(OF_CLOUD.match(key) or OF_KUBERNETES.match(key))
 
 
-def _pairs(labels: Mapping[str, str]) -> list[str]:
+def _format_labels(labels: Mapping[str, str]) -> list[str]:
     return [f"{key}={value}" for key, value in labels.items()]
 
 
-def _plain(taint: Taint) -> str:
+def _format_taint(taint: Taint) -> str:
     return f"{taint.key}={taint.value}:{taint.effect}"
 
 
-def _zone_values(zone: str, zones: Sequence[str]) -> Values:
+def _zone_values(zone: str, old_zones: Sequence[str]) -> Values:
+    """Return the command's values for the zone. If `zone` is empty, any zone will do."""
     if zone.startswith(NEW_DOMAIN):
-        return {}
-    # AKS has the numbers of zones. In a region without zones, the label is a fault domain.
-    found = (re.fullmatch(r".+-(\d)", each) for each in ([zone] if zone else zones))
-    numbers = tuple(match[1] for match in found if match)
-    named = plain_names([("zone", zone)]) if zone else {"zone": ""}
-    return {**named, "zone_number": numbers or ""}
+        return {}  # the zone is yet to be chosen, so the command keeps its placeholders
+    # AKS takes zones as numbers, such as 1 for "eastus-1". In a region without zones, the label is
+    # a fault domain, which does not match.
+    zones = [zone] if zone else old_zones
+    matches = (re.fullmatch(r".+-(\d)", name) for name in zones)
+    numbers = tuple(match[1] for match in matches if match)
+    zone_name = plain_names([("zone", zone)]) if zone else {"zone": ""}
+    return {**zone_name, "zone_number": numbers or ""}
 
 
 def _size_values(size: int, maximum: int) -> Values:
+    """Return the command's values for the size. A `maximum` of 0 means no autoscaling."""
     return {
         "size": size,
         "most": maximum or size,
@@ -249,7 +299,8 @@ def _size_values(size: int, maximum: int) -> Values:
     }
 
 
-def _for_eks(taint: Taint) -> str:
+def _format_taint_for_eks(taint: Taint) -> str:
+    """Return the taint as the AWS CLI takes it, where NoSchedule is NO_SCHEDULE."""
     effect = re.sub("(?<=.)(?=[A-Z])", "_", taint.effect).upper()
     value = f",value={taint.value}" if taint.value else ""
     return f"key={taint.key}{value},effect={effect}"
@@ -258,15 +309,21 @@ def _for_eks(taint: Taint) -> str:
 # The command that creates a pool in OpenShift, as a copy of a MachineSet.
 
 _NOT_COPIED: Final = dict.fromkeys(("annotations", "ownerReferences"))
+"""A merge patch that removes the metadata which the copy of a MachineSet must not have."""
 
 
 def with_machine_set(step: Step, edit: AddNode, wording: Wording, maximum: int = 0) -> Step | None:
-    """Give the step the command; None if the nodes differ in more than size, labels and taints.
+    """Return the step with a command that copies the OpenShift MachineSet of the copied node.
 
-    With a `maximum`, the MachineSet starts empty and gets a MachineAutoscaler.
+    Return None if that node has no MachineSet, or if the new nodes differ from it in more than
+    size, labels and taints. With a `maximum`, the new MachineSet starts empty and gets a
+    MachineAutoscaler.
     """
     pool = CloudPool.of(edit.like, wording.cluster)
-    if pool is None or pool.kind is not OPENSHIFT or (machine := _machine(edit, wording)) is None:
+    if pool is None or pool.kind is not OPENSHIFT:
+        return None
+    machine = _machine_spec_changes(edit, wording)
+    if machine is None:
         return None
     labels = {SET_LABEL: NEW_POOL}
     spec = {
@@ -279,12 +336,12 @@ def with_machine_set(step: Step, edit: AddNode, wording: Wording, maximum: int =
     original = pool.names.get("name", "NAME"), "-n", namespace
     command = replace_command((MACHINE_SET, *original), patch, then=["create"])
     if maximum:
-        command = join_commands((command, create_command(_autoscaler(namespace, maximum))))
+        command = join_commands((command, create_command(_machine_autoscaler(namespace, maximum))))
     hints = Row(Label.NOTE, pool.kind.note), *lookup_rows(pool.kind.cloud, command, pool.names)
     return replace(step, command=command, hints=hints)
 
 
-def _autoscaler(namespace: str, maximum: int) -> dict[str, Any]:
+def _machine_autoscaler(namespace: str, maximum: int) -> dict[str, Any]:
     target = {"apiVersion": "machine.openshift.io/v1beta1", "kind": "MachineSet", "name": NEW_POOL}
     return {
         "apiVersion": "autoscaling.openshift.io/v1beta1",
@@ -294,20 +351,28 @@ def _autoscaler(namespace: str, maximum: int) -> dict[str, Any]:
     }
 
 
-def _machine(edit: AddNode, wording: Wording) -> dict[str, Any] | None:
-    """Return what the new Machines have in place of the old ones' settings."""
+def _machine_spec_changes(edit: AddNode, wording: Wording) -> dict[str, Any] | None:
+    """Return the fields in which the new Machines differ from the old ones, as a merge patch.
+
+    Return None if they do not differ, or if a copy of the MachineSet cannot produce them.
+    """
     labels = dict(edit.labels)
     node = edit.empty_node(wording.cluster).node
     machine_type = labels.pop(INSTANCE_TYPE, "MACHINE_TYPE" if edit.room else "")
-    # A zone needs its subnet, and a platform its image.
-    is_elsewhere = any(is_zone_label(key) or key in (*OS_LABELS, *MACHINE_LABELS) for key in labels)
+    # Another zone would need its subnet, and another platform its machine image.
+    changes_zone_or_platform = any(
+        is_zone_label(key) or key in (*OS_LABELS, *MACHINE_LABELS) for key in labels
+    )
     cloud = cloud_of(wording.cluster.nodes[edit.like].node)
-    if is_elsewhere or edit.worker or (machine_type and cloud is None):
+    if changes_zone_or_platform or edit.worker or (machine_type and cloud is None):
         return None
     spec: dict[str, Any] = {}
     if labels:
-        named = {k: "NEW_VALUE" if v.startswith(NEW_DOMAIN) else v for k, v in labels.items()}
-        spec["metadata"] = {"labels": named}
+        node_labels = {
+            key: "NEW_VALUE" if value.startswith(NEW_DOMAIN) else value
+            for key, value in labels.items()
+        }
+        spec["metadata"] = {"labels": node_labels}
     if edit.untainted:
         spec["taints"] = [as_document(taint) for taint in node.spec.taints]
     if machine_type and cloud is not None:

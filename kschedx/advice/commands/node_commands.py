@@ -1,4 +1,9 @@
-"""The commands with which a fix adds nodes."""
+"""Builds the commands with which a fix adds nodes, such as `az aks nodepool scale`.
+
+A fix describes new nodes as an `AddNode` edit: copies of an existing node. Depending on that node's
+pool, the command resizes the pool, raises its autoscaler's limits, or creates a new pool. `wording`
+holds the pending pod and its cluster, and a row is a labelled line of the answer.
+"""
 
 import math
 from collections.abc import Iterator, Mapping, Sequence
@@ -22,59 +27,88 @@ from kschedx.model.ecosystem.clouds import GOOGLE, cloud_command, plain_names
 from kschedx.model.ecosystem.node_kinds import ADD_MINIKUBE_NODE, MINIKUBE_PROFILE, POOL_LABELS
 
 _NEW_SIZE: Final = "NEW_SIZE"
+"""The placeholder in a command for a pool size that the user has to work out."""
 _MAX_LOCAL_NODES: Final = 5
-_Made = tuple[Step, list[Row]]
+"""The most nodes for which minikube's command is printed. It is repeated for each node."""
+_StepAndRows = tuple[Step, list[Row]]
 
 
 def with_node_commands(
     given: Sequence[Step], edits: Edits, wording: Wording
 ) -> tuple[list[Step], list[Row]]:
-    """Complete the steps that add nodes. Also return the rows on what their commands do."""
-    made = list[Step]()
-    rows = list[Row]()
-    added = [edit for edit in edits if isinstance(edit, AddNode)]
-    for step, following in zip_longest(given, given[1:]):
-        if isinstance(edit := step.edit, AddNodeGroup):
-            done, more = _new_pool(step, edit.node, wording, edit.after)
-            made.append(done)
+    """Return the `given` steps of a fix, with commands for those that add nodes.
+
+    Also return the rows that say what those commands do.
+    """
+    steps: list[Step] = []
+    rows: list[Row] = []
+    node_edits = [edit for edit in edits if isinstance(edit, AddNode)]
+    for step, next_step in zip_longest(given, given[1:]):
+        edit = step.edit
+        if isinstance(edit, AddNodeGroup):
+            completed, new_rows = _with_new_pool_command(step, edit.node, wording, edit.after)
+            steps.append(completed)
+            rows += new_rows
         elif isinstance(edit, AddNode):
-            edit = next((e for e in added if e.name == edit.name), edit)  # it may be newer
-            done, more = _add(step, edit, added, wording)
-            labelling = list(_labelling(edit, wording)) if done.command else []
-            if labelling or not (following and isinstance(following.edit, AddNode)):
-                done = replace(
-                    done, wait=f"until the new {inflect(edit.count, 'node is', 'nodes are')} Ready"
-                )
-            made += [done, *labelling]
+            # `edits` may have a newer version of the edit than the step has.
+            edit = next((other for other in node_edits if other.name == edit.name), edit)
+            completed, new_rows = _with_add_command(step, edit, node_edits, wording)
+            label_steps = list(_label_steps(edit, wording)) if completed.command else []
+            # Consecutive steps that add nodes share one wait, unless nodes are labelled between.
+            more_nodes_follow = next_step and isinstance(next_step.edit, AddNode)
+            if label_steps or not more_nodes_follow:
+                wait = f"until the new {inflect(edit.count, 'node is', 'nodes are')} Ready"
+                completed = replace(completed, wait=wait)
+            steps += [completed, *label_steps]
+            rows += new_rows
         else:
-            made = [*made, step]
-            more = []
-        rows += more
-    return made, list(dict.fromkeys(rows))
+            steps.append(step)
+    return steps, list(dict.fromkeys(rows))
 
 
-def _add(step: Step, edit: AddNode, added: Sequence[AddNode], wording: Wording) -> _Made:
+def _with_add_command(
+    step: Step, edit: AddNode, node_edits: Sequence[AddNode], wording: Wording
+) -> _StepAndRows:
+    """Give the step the command that adds the edit's nodes, if one is known.
+
+    `node_edits` are all edits of the fix that add nodes.
+    """
     profile = wording.cluster.nodes[edit.like].labels.get(MINIKUBE_PROFILE, "")
-    is_plain = not (edit.room or edit.labels) and edit.count <= _MAX_LOCAL_NODES
-    if is_plain and (names := plain_names([("profile", profile)])):
+    are_few_plain_copies = not (edit.room or edit.labels) and edit.count <= _MAX_LOCAL_NODES
+    if are_few_plain_copies and (names := plain_names([("profile", profile)])):
         commands = [cloud_command(ADD_MINIKUBE_NODE, names)] * edit.count
         return replace(step, command=join_commands(commands)), []
     if not joins_pool(edit, wording):
-        return _new_pool(step, edit, wording)
-    same = [
-        e for e in added if _group(e, wording) == _group(edit, wording) and joins_pool(e, wording)
+        return _with_new_pool_command(step, edit, wording)
+    # A command sets the size of a pool, so it must count all nodes that the fix adds to that pool.
+    pool_edits = [
+        other
+        for other in node_edits
+        if _size_setting_key(other, wording) == _size_setting_key(edit, wording)
+        and joins_pool(other, wording)
     ]
-    parts = [each.added_nodes(wording) for each in same]  # one command must add them all
-    growth = edit.growth(parts, wording)
-    count = sum(part.count for part in parts)
+    return _with_resize_command(step, edit, pool_edits, wording)
+
+
+def _with_resize_command(
+    step: Step, edit: AddNode, pool_edits: Sequence[AddNode], wording: Wording
+) -> _StepAndRows:
+    """Give the step the command that grows an existing pool by the nodes of all `pool_edits`."""
+    additions = [pool_edit.added_nodes(wording) for pool_edit in pool_edits]
+    growth = edit.growth(additions, wording)
+    count = sum(addition.count for addition in additions)
     pool = CloudPool.of(edit.like, wording.cluster, growth.group, has_total=growth.has_total)
-    by_minimum = bool(growth.group) and (edit.by_minimum or growth.limit <= growth.maximum)
+    # `growth.group` is set only if Cluster Autoscaler manages the pool. A higher maximum does not
+    # help if the autoscaler adds no node for these pods, or if the maximum is high enough already.
+    raises_minimum = bool(growth.group) and (edit.by_minimum or growth.limit <= growth.maximum)
+    # With `count_at_once`, the nodes must join one at a time, which one command cannot ensure.
     if pool is None or edit.count_at_once:
         note = f"also scale it to {growth.size}: by default, a higher minimum adds no node"
-        return step, [Row(Label.NOTE, note)] if by_minimum else []
-    rows = [*_zone_rows(same, growth, pool, wording)]
+        return step, [Row(Label.NOTE, note)] if raises_minimum else []
+
+    rows = [*_zone_rows(pool_edits, growth, pool, wording)]
     limits = {"minimum": growth.limit, "maximum": max(growth.limit, growth.maximum)}
-    if by_minimum:
+    if raises_minimum:
         step = pool.fill(step, pool.kind.minimum, {**limits, "size": growth.size})
     elif growth.group:
         return pool.fill(step, (pool.kind.maximum,), {**limits, "minimum": growth.minimum}), rows
@@ -82,9 +116,9 @@ def _add(step: Step, edit: AddNode, added: Sequence[AddNode], wording: Wording) 
         return _with_unknown_size(step, edit, count, pool, wording), rows
     else:
         step = pool.fill(step, (pool.kind.resize,), {"size": size})
-        if more := pool.kind.with_maximum.format(size=size):
-            # Without it, the cloud refuses the command and says why.
-            note = f"if the group's maximum is lower, append {more}"
+        if maximum_option := pool.kind.with_maximum.format(size=size):
+            # The note is only for --details: if the option is needed, the cloud says so.
+            note = f"if the group's maximum is lower, append {maximum_option}"
             rows.append(Row(Label.NOTE, note, is_detail=True))
     if growth.added > count:
         note = f"GKE gives each zone that size, and so adds {growth.added} nodes"
@@ -92,39 +126,44 @@ def _add(step: Step, edit: AddNode, added: Sequence[AddNode], wording: Wording) 
     return step, rows
 
 
-def _group(edit: AddNode, wording: Wording) -> object:
-    """Return a key that is equal for the nodes that have one size setting."""
+def _size_setting_key(edit: AddNode, wording: Wording) -> object:
+    """Return a key that is equal for edits whose nodes are added by changing the same size."""
     pool = wording.target_pools.all_pools.by_node[edit.like]
-    own = CloudPool.of(edit.like, wording.cluster) if pool.maximum is None else None
-    return own if own and own.kind.sizes else pool.name
+    cloud_pool = CloudPool.of(edit.like, wording.cluster) if pool.maximum is None else None
+    return cloud_pool if cloud_pool and cloud_pool.kind.sizes else pool.name
 
 
 def _new_size(pool: CloudPool, growth: PoolResize, count: int, wording: Wording) -> int | None:
-    """Return None if the files may lack nodes, because a number could then shrink the pool."""
+    """Return the size to which to set the pool, so that it gets `count` more nodes.
+
+    Return None if its present size is not certain, as when the input may lack nodes. A wrong number
+    could shrink the pool.
+    """
     if not wording.cluster.snapshot.complete:
         return None
     if not pool.kind.sizes:
         return growth.size
-    now = pool.count_nodes(wording.cluster)
-    return None if now is None else now + count
+    current_size = pool.count_nodes(wording.cluster)
+    return None if current_size is None else current_size + count
 
 
 def _with_unknown_size(
     step: Step, edit: AddNode, count: int, pool: CloudPool, wording: Wording
 ) -> Step:
-    """Leave the size to the user, with the check that tells it."""
-    confirm = _list_nodes(edit, wording)
+    """Give the step a command with a placeholder for the size, and say how to work that out."""
+    confirm = _list_nodes_command(edit, wording)
     size = f"the node count plus {count}"
     if pool.kind.sizes:
         confirm = cloud_command(pool.kind.sizes, pool.names)
         size = f"its size, plus {count}"
     elif pool.kind.cloud is GOOGLE:
-        zones = len(wording.target_pools.all_pools.by_node[edit.like].zones) or 1
-        each = count if edit.added_nodes(wording).zone else math.ceil(count / zones)
-        size = f"the most nodes in one zone, plus {each}"
-        size += ". GKE gives each zone that size" if zones > 1 else ""
-    elif more := pool.kind.with_maximum.format(size=_NEW_SIZE):
-        size += f". Above the maximum, append {more}"
+        zone_count = len(wording.target_pools.all_pools.by_node[edit.like].zones) or 1
+        count_per_zone = count if edit.added_nodes(wording).zone else math.ceil(count / zone_count)
+        size = f"the most nodes in one zone, plus {count_per_zone}"
+        if zone_count > 1:
+            size += ". GKE gives each zone that size"
+    elif maximum_option := pool.kind.with_maximum.format(size=_NEW_SIZE):
+        size += f". Above the maximum, append {maximum_option}"
     step = pool.fill(step, (pool.kind.resize,), {"size": _NEW_SIZE})
     return replace(step, confirm=confirm, look_for=f"{_NEW_SIZE}: {size}")
 
@@ -132,11 +171,13 @@ def _with_unknown_size(
 def _zone_rows(
     edits: Sequence[AddNode], growth: PoolResize, pool: CloudPool, wording: Wording
 ) -> Iterator[Row]:
-    """Say so if the command cannot choose the zone that the nodes must be in."""
+    """Yield a warning if the command cannot choose the zone that the nodes must be in."""
     needed = sorted({edit.added_nodes(wording).zone for edit in edits} - {""})
     zones = sorted({*wording.target_pools.all_pools.by_node[edits[0].like].zones, *needed})
-    is_groups_zone = len(needed) == 1 and needed[0] in pool.names.get("name", growth.group)
-    if needed and zones[1:] and pool.kind.cloud is not GOOGLE and not is_groups_zone:
+    # A node group that is named after the needed zone is taken to be only in that zone.
+    is_named_after_zone = len(needed) == 1 and needed[0] in pool.names.get("name", growth.group)
+    # GKE grows every zone of a pool, and so also the needed one.
+    if needed and len(zones) > 1 and pool.kind.cloud is not GOOGLE and not is_named_after_zone:
         yield Row(
             Label.UNSURE,
             f"the pool spans {len(zones)} zones, and {pool.kind.cloud.name} may choose another. "
@@ -144,23 +185,37 @@ def _zone_rows(
         )
 
 
-def _new_pool(step: Step, edit: AddNode, wording: Wording, maximum: int = 0) -> _Made:
-    if (pool := NewPool.of(edit, wording)) and not (maximum and pool.later_labels):
+def _with_new_pool_command(
+    step: Step, edit: AddNode, wording: Wording, maximum: int = 0
+) -> _StepAndRows:
+    """Give the step the command that creates a pool for the edit's nodes, if one is known.
+
+    With a `maximum`, the pool starts empty, and the autoscaler grows it up to that size.
+    """
+    pool = NewPool.of(edit, wording)
+    if pool is not None:
+        if maximum and pool.later_labels:
+            labels = join_all(list(pool.later_labels))
+            note = (
+                f"a pool cannot give its nodes {labels}, so each new node needs that label from you"
+            )
+            return step, [Row(Label.NOTE, note)]
         return pool.fill(step, maximum), list(pool.rows())
-    if pool and maximum:
-        why = f"a pool cannot give its nodes {join_all(list(pool.later_labels))}"
-        return step, [Row(Label.NOTE, f"{why}, so each new node needs that label from you")]
-    by_name = (wording.pod.spec.node_selector.keys() & POOL_LABELS) - dict(edit.labels).keys()
-    note = Row(Label.NOTE, "the pod selects its pool by name, so change that too")
+
+    selected_pool_labels = wording.pod.spec.node_selector.keys() & POOL_LABELS
+    selects_old_pool = selected_pool_labels - dict(edit.labels).keys()
     step = with_machine_set(step, edit, wording, maximum) or step
-    return step, [note] if by_name and pool is None else []
+    if selects_old_pool:
+        return step, [Row(Label.NOTE, "the pod selects its pool by name, so change that too")]
+    return step, []
 
 
-def _labelling(edit: AddNode, wording: Wording) -> Iterator[Step]:
+def _label_steps(edit: AddNode, wording: Wording) -> Iterator[Step]:
     """Yield the step that gives new nodes the labels that their pool does not give."""
     labels: Mapping[str, str] = edit.extra_labels(wording)
     if not joins_pool(edit, wording):
-        labels = pool.later_labels if (pool := NewPool.of(edit, wording)) else {}
+        pool = NewPool.of(edit, wording)
+        labels = pool.later_labels if pool else {}
     pairs = [
         f"{key}={'NEW_VALUE' if value.startswith(NEW_DOMAIN) else value}"
         for key, value in labels.items()
@@ -170,25 +225,30 @@ def _labelling(edit: AddNode, wording: Wording) -> Iterator[Step]:
         yield Step(LabelNode.code, f"label the new nodes with {join_all(pairs)}", command=command)
 
 
-def _list_nodes(edit: AddNode, wording: Wording) -> str:
-    """Return the command that lists the nodes of the pool."""
-    like = wording.cluster.nodes[edit.like].labels
-    pairs = [f"{key}={like[key]}" for key in POOL_LABELS if like.get(key)]
-    selector = ("-l", pairs[0]) if pairs else ()
-    return kubectl("get", "nodes", *selector, *(("-L", ZONE) if ZONE in like else ()))
+def _list_nodes_command(edit: AddNode, wording: Wording) -> str:
+    """Return the command that lists the nodes of the copied node's pool, with their zones."""
+    labels = wording.cluster.nodes[edit.like].labels
+    pool_labels = [f"{key}={labels[key]}" for key in POOL_LABELS if labels.get(key)]
+    selector = ("-l", pool_labels[0]) if pool_labels else ()
+    zone_column = ("-L", ZONE) if ZONE in labels else ()
+    return kubectl("get", "nodes", *selector, *zone_column)
 
 
 def kind_of_growth(kind: RemedyKind, edits: Edits, wording: Wording) -> RemedyKind:
-    """Correct the kind of a fix that adds nodes, by what is known of their pool."""
-    nodes = [edit for edit in edits if isinstance(edit, AddNode)]
-    if not all(joins_pool(edit, wording) for edit in nodes):
-        # The pool has no node in that zone.
+    """Return the kind of a fix, corrected by what is known about the pools that it grows.
+
+    `GROW_POOL` becomes `NEW_POOL` if a pool cannot add the nodes. `ADD_MACHINES`, which means that
+    there is no command, is withdrawn if commands turn out to exist.
+    """
+    node_edits = [edit for edit in edits if isinstance(edit, AddNode)]
+    if not all(joins_pool(edit, wording) for edit in node_edits):
+        # For example, the pool has no node in the zone that the pod needs.
         return RemedyKind.NEW_POOL if kind is RemedyKind.GROW_POOL else kind
-    if kind is not RemedyKind.ADD_MACHINES or not nodes:
+    if kind is not RemedyKind.ADD_MACHINES or not node_edits:
         return kind
-    # Only the autoscaler's status names some pools, such as those of Cluster API.
-    groups = ((e.like, e.growth([e.added_nodes(wording)], wording).group) for e in nodes)
-    has_command = all(
-        group and CloudPool.of(like, wording.cluster, group) for like, group in groups
-    )
-    return kind_of(edits) if has_command else kind
+    for edit in node_edits:
+        # Only the autoscaler's status names some pools, such as those of Cluster API.
+        group = edit.growth([edit.added_nodes(wording)], wording).group
+        if not (group and CloudPool.of(edit.like, wording.cluster, group)):
+            return kind
+    return kind_of(edits)

@@ -1,4 +1,8 @@
-"""Joins the steps that change one object, so that a fix makes only one revision of it."""
+"""Joins the steps of a fix that patch the same object into one command.
+
+A fix may lower a request and add a toleration in one Deployment. Two patches would start two
+rollouts, and the first would still be stuck. One patch makes only one new revision.
+"""
 
 from collections.abc import Iterator, Sequence
 
@@ -13,30 +17,39 @@ from kschedx.model.snapshot.snapshot import Snapshot
 def with_joint_commands(steps: Sequence[Step], pod: Pod, snapshot: Snapshot) -> Iterator[Step]:
     """Yield the steps. Those that patch the same object get one command that makes them all."""
     for step in steps:
-        same = [other for other in steps if _patched(other) == _patched(step)]
-        is_joined = _patched(step) is not None and len(same) > 1
-        yield replace(step, joint_command=_command(same, pod, snapshot) if is_joined else "")
+        target = _patched_object(step)
+        steps_on_target = [other for other in steps if _patched_object(other) == target]
+        joint_command = ""
+        if target is not None and len(steps_on_target) > 1:
+            joint_command = _joint_command(steps_on_target, pod, snapshot)
+        yield replace(step, joint_command=joint_command)
 
 
-def _patched(step: Step) -> object:
+def _patched_object(step: Step) -> object:
     """Return the object that a step's command patches; None if the command does anything else."""
     if not step.command or step.target is None:
         return None
     if step.resource_patch is not None:
-        return step.owner or None  # without an owner, each patch has only its own edit
+        # The step patches the custom resource `owner`. Without an owner, its patch has only its
+        # own edit, and cannot stand for the others.
+        return step.owner or None
     kind = step.target.kind
     namespace = step.target.namespace
     name = step.target.name
-    is_plain = step.command == patch_command(kind, namespace, name, step.patch)
-    return step.target if step.patch and (is_plain or isinstance(step.edit, PodEdit)) else None
+    is_plain_patch = step.command == patch_command(kind, namespace, name, step.patch)
+    # An edit of a pod may have another command with the patch's effect, such as `kubectl set`.
+    equals_its_patch = is_plain_patch or isinstance(step.edit, PodEdit)
+    return step.target if step.patch and equals_its_patch else None
 
 
-def _command(steps: Sequence[Step], pod: Pod, snapshot: Snapshot) -> str:
+def _joint_command(steps: Sequence[Step], pod: Pod, snapshot: Snapshot) -> str:
+    """Return one command that makes all these steps, which have the same target."""
     last = steps[-1]
     if last.resource_patch is not None:
-        return last.joint_command
+        return last.joint_command  # `make_lasting` has built it from all edits up to this one
     assert last.target is not None
     patch = tuple(operation for step in steps for operation in step.patch)
+    # The pod spec of a Pod or Job is immutable, so such an object is recreated with the patch.
     if item := recreatable(last.target, pod, snapshot):
         return recreate_command(item, patch, snapshot)
     return patch_command(last.target.kind, last.target.namespace, last.target.name, patch)

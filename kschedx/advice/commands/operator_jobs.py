@@ -1,4 +1,9 @@
-"""Replaces a Job with which an operator prepares a new pod. Such a Job keeps its first settings."""
+"""The edit that deletes an operator's stuck Job, so that the operator makes a new one.
+
+Some operators prepare a new pod with a Job, as CloudNativePG does for a new database instance. If
+that Job's pod is Pending, correcting the custom resource is not enough, because the Job keeps the
+settings with which it was created.
+"""
 
 from collections.abc import Callable, Iterator, Mapping
 from typing import ClassVar, Final, Self
@@ -22,6 +27,7 @@ from kschedx.model.ecosystem.compared_operators import COMPARED, Additions
 from kschedx.model.snapshot.snapshot import Snapshot
 
 _KEEPS_JOB: Final = (TakesEffect.BY_ITSELF, TakesEffect.AFTER_DELETION)
+"""The behaviours of operators with which an old Job stays. The others need a new run or restart."""
 
 
 class RecreateJob(Edit):
@@ -31,23 +37,27 @@ class RecreateJob(Edit):
     usual_kind: ClassVar[RemedyKind] = RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM
     cost: ClassVar[Cost] = Cost.REPAIRED
     job: str
+    """The name of the Job."""
     owner: Operated
+    """The custom resource for which the operator has made the Job."""
     with_claims: bool | None
-    """Whether a new Job needs new claims; None if the real operator was not run with such a Job."""
+    """Whether the Job's claims must be deleted too; None if not tested with the real operator."""
     renew: Callable[[Pod], Pod] | None = None
-    """The function that gives a pod the spec that the new Job's has; None if that is not known."""
+    """A function that gives a pod the spec of the new Job's pod; None if that is not known."""
 
     @classmethod
     def of(cls, pod: Pod, snapshot: Snapshot) -> Self | None:
+        """Return the edit for the pod's Job; None unless an operator's Job would stay as it is."""
         job = pod.metadata.controller
-        top = operator_of_pod(pod, snapshot) if workload_kind(job).runs_to_completion else None
-        if not (job and top) or top.known.then not in _KEEPS_JOB:
+        operated = operator_of_pod(pod, snapshot) if workload_kind(job).runs_to_completion else None
+        if not (job and operated) or operated.known.then not in _KEEPS_JOB:
             return None
-        jobs = COMPARED.get((top.group, top.kind), Additions()).jobs
-        known = (
-            jobs[container.name] for container in pod.spec.containers if container.name in jobs
-        )
-        return cls(job.name, top, next(known, None))
+        # The name of its container tells which of the operator's Jobs this is.
+        by_container = COMPARED.get((operated.group, operated.kind), Additions()).jobs
+        for container in pod.spec.containers:
+            if container.name in by_container:
+                return cls(job.name, operated, with_claims=by_container[container.name])
+        return cls(job.name, operated, with_claims=None)
 
     @property
     def message(self) -> str:
@@ -61,20 +71,25 @@ class RecreateJob(Edit):
         for container in wording.pod.spec.containers:
             if container.name in notes:
                 yield Row(Label.NOTE, notes[container.name])
-        if bound := _bound(self._claims(wording.pod, wording.cluster.snapshot)):
+        if bound := _bound_claim_names(self._claims(wording.pod, wording.cluster.snapshot)):
             yield Row(Label.HARM, f"the data of {noun_and_names('claim', bound)} is lost")
             yield LOSES_DATA
 
     def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
         job = pod.metadata.controller
         is_replaced = job is not None and job.name == self.job
-        return self.renew(pod) if self.renew and is_replaced else pod, cluster
+        if self.renew and is_replaced:
+            pod = self.renew(pod)
+        return pod, cluster
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         claims = self._claims(pod, cluster.snapshot)
-        if _bound(claims):
+        if _bound_claim_names(claims):
+            # A bound claim may hold data, and no printed command deletes data.
             check = checks.backups(pod.namespace)
             return Step(self.code, self.message, confirm=check.command, look_for=check.look_for)
+        # The command needs the pod's UID to check that it still waits. A claim that was not read
+        # may be bound.
         is_safe = pod.metadata.uid and all(claims.values())
         items = *(f"pvc/{name}" for name in claims), f"job/{self.job}"
         commands = still_waits(pod), kubectl("delete", *items, "-n", pod.namespace, "--wait=false")
@@ -82,10 +97,15 @@ class RecreateJob(Edit):
         return Step(self.code, self.message, command=command, checked_pod=pod.key)
 
     def _claims(self, pod: Pod, snapshot: Snapshot) -> dict[str, PersistentVolumeClaim | None]:
-        volumes = pod.spec.volumes if self.with_claims else ()
-        names = filter(None, (claim_name(pod, v) for v in volumes if v.persistent_volume_claim))
-        return {n: snapshot.get(PersistentVolumeClaim, f"{pod.namespace}/{n}") for n in names}
+        """Return the claims to delete with the Job, by name. One that was not read is None."""
+        claims: dict[str, PersistentVolumeClaim | None] = {}
+        if not self.with_claims:
+            return claims
+        for volume in pod.spec.volumes:
+            if volume.persistent_volume_claim and (name := claim_name(pod, volume)):
+                claims[name] = snapshot.get(PersistentVolumeClaim, f"{pod.namespace}/{name}")
+        return claims
 
 
-def _bound(claims: Mapping[str, PersistentVolumeClaim | None]) -> list[str]:
+def _bound_claim_names(claims: Mapping[str, PersistentVolumeClaim | None]) -> list[str]:
     return [name for name, claim in claims.items() if claim and claim.spec.volume_name]

@@ -1,4 +1,11 @@
-"""Finds and patches the fields of a custom resource that configure one of its pods."""
+"""Translates a change of a pod into a change of the custom resource that the pod comes from.
+
+If a fix lowers the cpu request of an Elasticsearch pod, the user has to edit the Elasticsearch
+resource, because its operator would revert anything else. `ResourceFields` names the field to edit,
+and `resource_patch` builds the patch if that field is certain. A "setting" is a part of a pod spec,
+such as "resources" or "tolerations". A "set" (or "part") is a group of equal pods within one
+resource, such as a node set.
+"""
 
 from __future__ import annotations
 
@@ -43,9 +50,11 @@ from kschedx.model.snapshot.custom_resources import TYPES, CustomResource, key_o
 from kschedx.model.snapshot.files.field_path import FieldPath, Where
 from kschedx.model.snapshot.snapshot import Snapshot
 
-# Names the field of a custom resource in which to make a change of one of its pods.
-
 Spec = Mapping[str, Any]
+"""A pod spec as plain values, as in a manifest."""
+
+
+# Naming the field of the custom resource.
 
 
 class ResourceFields(Record):
@@ -60,119 +69,151 @@ class ResourceFields(Record):
 
     @classmethod
     def of(cls, operated: Operated, pod: Pod, snapshot: Snapshot) -> ResourceFields:
-        read = snapshot.custom_resource(operated.group, operated.kind, pod.namespace, operated.name)
-        whole = whole_resource(operated, pod).name
-        if read and (pods := _set_of(pod, read, whole)):
+        resource = snapshot.custom_resource(
+            operated.group, operated.kind, pod.namespace, operated.name
+        )
+        whole_name = whole_resource(operated, pod).name
+        if resource and (pods := _find_set_of_pod(pod, resource, whole_name)):
             return cls(operated, pod, pods, is_read=True)
         # The stored resource may lack a set that a manifest adds.
-        outline = _outline(operated, pod)
-        pods = None if outline is None else _set_of(pod, outline, whole)
+        outline = _outline_of_resource(operated, pod)
+        pods = None if outline is None else _find_set_of_pod(pod, outline, whole_name)
         return cls(operated, pod, pods, is_read=False)
 
     @property
     def pod_spec(self) -> str:
+        """The path of the pod spec that the resource embeds, such as "spec.template.spec"."""
         path = self.operated.known.pod_spec
         return str(next(self.pods.place.fields(path))) if self.pods else f"spec.{path}"
 
     def without_copies(self, spec: Spec, snapshot: Snapshot) -> dict[str, Any]:
-        """Return a pod spec without the init containers whose resources the operator fills in."""
-        pod = self.pod
+        """Return a pod spec without the init containers whose resources the operator fills in.
+
+        Some operators copy the main container's resources to init containers that state none. A
+        diff of the custom resource must not show those.
+        """
+        copying_names: set[str] = set()
+        for container in self.pod.spec.containers:
+            copying_names.update(followers_of(self.pod, container.name, snapshot))
         stated = self.pods.spec.get(INIT_CONTAINERS, ()) if self.pods else ()
-        copies = {name for c in pod.spec.containers for name in followers_of(pod, c.name, snapshot)}
-        copies -= {container.get("name") for container in stated if container.get(RESOURCES)}
+        copying_names -= {init.get("name") for init in stated if init.get(RESOURCES)}
+        if not copying_names:
+            return dict(spec)
         kept = [
-            container
-            for container in spec.get(INIT_CONTAINERS, ())
-            if container.get("name") not in copies
+            init for init in spec.get(INIT_CONTAINERS, ()) if init.get("name") not in copying_names
         ]
-        return {**spec, INIT_CONTAINERS: kept} if copies else dict(spec)
+        return {**spec, INIT_CONTAINERS: kept}
 
     def describe(self, settings: Sequence[str], before: Spec, after: Spec) -> tuple[str, list[str]]:
-        """Return the fields for the settings in which two pod specs differ, and notes on them.
+        """Return the resource's fields to edit, as one phrase, and notes on those fields.
 
-        Both are empty unless all those fields are known.
+        `settings` are those in which the pod specs `before` and `after` differ. The phrase and the
+        notes are empty unless the fields of all settings are known.
         """
-        known = self.operated.known
-        exact = list[str]()
-        notes = list[str]()
+        owner_kind = self.operated.known
+        all_names: list[str] = []
+        notes: list[str] = []
         legend = ""
         for setting in dict.fromkeys(settings):
-            changes = list(_changes(setting, before, after))
-            names = [self._field(*change) for change in changes]
+            changes = list(_changed_paths(setting, before, after))
+            names = [self._field_name(path, details) for path, details in changes]
             if not (names and all(names)):
-                setting_path = f"containers[].{setting}" if setting == RESOURCES else setting
-                embedded = known.pod_spec and setting != REPLICAS
-                names = [f"{self.pod_spec}.{setting_path}" if embedded else known.path_of(setting)]
-                legend = f", {known.legend}" if known.legend else ""
-            exact += names
-            amounts = [str(detail[-1]) for _, details in changes for detail in details]
-            notes += self._formulas(amounts, names) if setting == RESOURCES else ()
-        if not (exact and all(exact)):
+                names = [self._general_field_name(setting)]
+                legend = f", {owner_kind.legend}" if owner_kind.legend else ""
+            all_names += names
+            if setting == RESOURCES:
+                # A detail is a path such as ("requests", "cpu").
+                resources = [str(detail[-1]) for _, details in changes for detail in details]
+                notes += self._formula_notes(resources, names)
+        if not (all_names and all(all_names)):
             return "", []
-        return f"{' and '.join(dict.fromkeys(exact))}{legend}", notes
+        return f"{' and '.join(dict.fromkeys(all_names))}{legend}", notes
 
-    def _field(self, path: FieldPath, details: Sequence[FieldPath]) -> str:
-        """Return the field that holds one of the details, or else the field that would hold it."""
+    def _general_field_name(self, setting: str) -> str:
+        """Return the usual field of a setting, which may have placeholders; empty if unknown."""
+        owner_kind = self.operated.known
+        if not owner_kind.pod_spec or setting == REPLICAS:
+            return owner_kind.path_of(setting)
+        setting_path = f"containers[].{setting}" if setting == RESOURCES else setting
+        return f"{self.pod_spec}.{setting_path}"
+
+    def _field_name(self, path: FieldPath, details: Sequence[FieldPath]) -> str:
+        """Return the name of the resource's field for the setting at `path` of the pod spec.
+
+        `details` are the changed paths below `path`. Several fields may feed one setting, so prefer
+        a field that states one of the details now. Return "" if the field is not known.
+        """
         pods = self.pods
-        known = self.operated.known
+        owner_kind = self.operated.known
         if pods is None:
             return ""
-        if path == (REPLICAS,):  # of a single set, the table names the field that scales it
-            return str(next(pods.fields(REPLICAS), "")) if known.parts else ""
-        fields: dict[str, None] = {}
+        if path == (REPLICAS,):
+            # With only one set, `_general_field_name` gives the field that scales it.
+            return str(next(pods.fields(REPLICAS), "")) if owner_kind.parts else ""
+        unstated_names: dict[str, None] = {}
         for detail in (*details, ()):
             for field in pods.translate((*path, *detail)):
-                whole = (
-                    field.path[: -len(detail)]
-                    if field.path[-len(detail) :] == detail
-                    else field.path
-                )
-                name = str(replace(field, path=whole))
+                # Name the setting's field as a whole, and not the detail below it.
+                field_path = field.path
+                if field_path[-len(detail) :] == detail:
+                    field_path = field_path[: -len(detail)]
+                name = str(replace(field, path=field_path))
                 if field.is_stated:
                     return name
-                fields[name] = None
-        if known.pod_spec:
+                unstated_names[name] = None
+        if owner_kind.pod_spec:
             return ""
-        return next(iter(fields), "") if self.is_read else " or ".join(fields)
+        # If the resource was not read, any of the fields may be the one in use.
+        return next(iter(unstated_names), "") if self.is_read else " or ".join(unstated_names)
 
-    def _formulas(self, amounts: Sequence[str], fields: Sequence[str]) -> Iterator[str]:
+    def _formula_notes(self, resources: Sequence[str], fields: Sequence[str]) -> Iterator[str]:
         """Yield a note for each changed request that is not simply the value of its field."""
-        for formula in POD_RULES.get(
-            (self.operated.group, self.operated.kind), PodRules()
-        ).formulas:
-            changes = any(amount.startswith(formula.amount) for amount in amounts)
-            if changes and any(field.endswith(formula.fields) for field in fields):
+        rules = POD_RULES.get((self.operated.group, self.operated.kind), PodRules())
+        for formula in rules.formulas:
+            is_changed = any(resource.startswith(formula.amount) for resource in resources)
+            if is_changed and any(field.endswith(formula.fields) for field in fields):
                 yield formula.note
 
 
-def _changes(
+def _changed_paths(
     setting: str, before: Spec, after: Spec
 ) -> Iterator[tuple[FieldPath, list[FieldPath]]]:
-    """Yield the path of a setting in a pod spec, with the paths below it that differ."""
+    """Yield the path of a setting in a pod spec, with the paths below it that differ.
+
+    For "resources", yield one such pair for each container whose resources differ.
+    """
     if setting != RESOURCES:
-        old, new = (value_at(spec, setting) or {} for spec in (before, after))
+        old = value_at(before, setting) or {}
+        new = value_at(after, setting) or {}
         keys = changed_keys(old, new) if isinstance(old, dict) and isinstance(new, dict) else ()
         yield tuple(setting.split(".")), [(key,) for key in keys]
         return
     for group in (CONTAINERS, INIT_CONTAINERS):
-        for pair in zip(before.get(group, ()), after.get(group, ()), strict=False):
-            details: list[FieldPath] = [
-                (side, name)
-                for side in ("requests", "limits")
-                for name in changed_keys(*(value_at(c, f"{RESOURCES}.{side}") or {} for c in pair))
-            ]
+        pairs = zip(before.get(group, ()), after.get(group, ()), strict=False)
+        for old_container, new_container in pairs:
+            details: list[FieldPath] = []
+            for section in ("requests", "limits"):
+                old_amounts = value_at(old_container, f"{RESOURCES}.{section}") or {}
+                new_amounts = value_at(new_container, f"{RESOURCES}.{section}") or {}
+                details += ((section, name) for name in changed_keys(old_amounts, new_amounts))
             if details:
-                yield (group, Where(("name",), pair[0].get("name", "")), RESOURCES), details
+                by_name = Where(("name",), old_container.get("name", ""))
+                yield (group, by_name, RESOURCES), details
 
 
-def _set_of(pod: Pod, resource: CustomResource, whole_name: str) -> PodSet | None:
-    """Return the set that a pod belongs to; None if there is none, or there may be several."""
+def _find_set_of_pod(pod: Pod, resource: CustomResource, whole_name: str) -> PodSet | None:
+    """Return the set that a pod belongs to; None if there is none, or there may be several.
+
+    `whole_name` names the larger resource that `resource` is a part of, such as the Kafka of a
+    KafkaNodePool, or else `resource` itself.
+    """
     if stages := STAGES.get((resource.group, resource.kind)):
         sets = [stage.pods for stage in stages(resource) if isinstance(stage, RunStage)]
     else:
         sets = [pod_set(place, whole_name, None) for place in places_of(resource)]
 
     def likeness(candidate: PodSet) -> tuple[bool, ...]:
+        """Return the signs that the pod is of this set, the strongest sign first."""
         spec = candidate.template.spec
         return (
             candidate.prefix == pod.name.rpartition("-")[0],
@@ -188,23 +229,28 @@ def _set_of(pod: Pod, resource: CustomResource, whole_name: str) -> PodSet | Non
     return best[0] if len({candidate.place.name for candidate in best}) == 1 else None
 
 
-def _outline(operated: Operated, pod: Pod) -> CustomResource | None:
-    """Return a resource with only the sets that the pod may belong to; None if it has just one."""
-    key = (operated.group, operated.kind)
+def _outline_of_resource(operated: Operated, pod: Pod) -> CustomResource | None:
+    """Return a stand-in for a resource that was not read, with only the names of the pod's sets.
+
+    Return None if resources of this kind have just one set, or are not known.
+    """
+    kind_key = (operated.group, operated.kind)
     parts = operated.known.parts
-    if key not in TYPES or not parts:
+    if kind_key not in TYPES or not parts:
         return None
     spec: dict[str, Any] = {}
     for part in parts:
         field = part.partition("[")[0]
-        item = key_of_items(part)
+        name_key = key_of_items(part)
         name = part_of(operated, pod, field)
-        if name or not item:
-            spec = with_value(spec, field, [{item: name}] if item else {field: None})
-    return TYPES[key](metadata=ObjectMeta(name=operated.name, namespace=pod.namespace), spec=spec)
+        if name or not name_key:
+            spec = with_value(spec, field, [{name_key: name}] if name_key else {field: None})
+    return TYPES[kind_key](
+        metadata=ObjectMeta(name=operated.name, namespace=pod.namespace), spec=spec
+    )
 
 
-# Builds the patch that makes edits of a pod in its operator's custom resource.
+# Building the patch of the custom resource.
 
 
 class _InexactError(Exception):
@@ -214,11 +260,13 @@ class _InexactError(Exception):
 def resource_patch(
     resource: CustomResource, part: str, pod: Pod, edits: Sequence[Edit], first: int = -1
 ) -> ResourcePatch | None:
-    """Return the patch for the edits from `first` on; None if a field is not certain.
+    """Return the patch of `resource` that makes the pod's edits from the index `first` on.
 
-    `part` is the name of the pod's set in the resource, such as a node set.
+    By default, that is only the last edit. The earlier edits are taken as made. `part` is the name
+    of the pod's set in the resource. Return None if a field is not certain, or nothing changes.
     """
     whole = ResourcePart(resource)
+    # Patches are printed only for operators whose real behaviour the tests compare with.
     if not (resource.known.listed and whole.is_compared):
         return None
     if resource.unreadable_paths() or any(overriding_fields(whole)):
@@ -232,13 +280,21 @@ def resource_patch(
             editor.apply(edit)
     except _InexactError:
         return None
+
     patch = list(operations(before, editor.document))
-    place = resource.group, resource.kind, resource.namespace, resource.name
-    steps = [each["path"].split("/")[1:] for each in patch]
-    if any(isinstance(value, list) for path in steps for _, value in _parents(before, path)):
-        tests = {test["path"]: test for path in steps for test in _tests(before, path)}
-        return ResourcePatch(*place, (*tests.values(), *patch))
-    return ResourcePatch(*place, _merge_patch(before, editor.document)) if patch else None
+    if not patch:
+        return None
+    identity = resource.group, resource.kind, resource.namespace, resource.name
+    paths = [operation["path"].split("/")[1:] for operation in patch]
+    # A merge patch is easier to read, but can only replace a list as a whole.
+    if not any(_leads_through_list(before, path) for path in paths):
+        return ResourcePatch(*identity, _merge_patch(before, editor.document))
+    tests = {test["path"]: test for path in paths for test in _item_tests(before, path)}
+    return ResourcePatch(*identity, (*tests.values(), *patch))
+
+
+def _leads_through_list(document: Any, path: Sequence[str]) -> bool:
+    return any(isinstance(parent, list) for _, parent in _parents(document, path))
 
 
 def changed_settings(before: Mapping[str, Any], after: Mapping[str, Any]) -> Iterator[str]:
@@ -258,32 +314,44 @@ def changed_settings(before: Mapping[str, Any], after: Mapping[str, Any]) -> Ite
 
 
 class _Editor:
-    """Carries edits of a pod over to a copy of its custom resource."""
+    """Carries edits of a pod over to `document`, which has a copy of its custom resource's spec.
+
+    The constructor and the methods raise `_InexactError` if no field is sure to have that effect.
+    """
 
     def __init__(self, resource: CustomResource, part: str, pod: Pod) -> None:
-        known = resource.known
+        owner_kind = resource.known
+        whole = ResourcePart(resource)
         self._rules = POD_RULES[resource.group, resource.kind]
-        row = REPLACEMENTS.get((resource.group, resource.kind), UNLISTED)
-        self._copies = row.init_containers_follow
-        self._zones = [test for _, test in zone_requirement(ResourcePart(resource), self._rules)]
-        self._raises_limits = ResourcePart(resource).additions.raises_limits
+        replacement = REPLACEMENTS.get((resource.group, resource.kind), UNLISTED)
+        self._init_containers_follow = replacement.init_containers_follow
+        self._zone_requirements = [
+            requirement for _, requirement in zone_requirement(whole, self._rules)
+        ]
+        self._raises_limits = whole.additions.raises_limits
         self.document = {"spec": copy.deepcopy(resource.spec)}
-        self._pod = pod.with_spec(priority=None)  # computed from the class, in no manifest
-        mains = self._rules.container, *ResourcePart(resource).additions.jobs
-        self._main = next(
-            (container.name for container in pod.spec.containers if container.name in mains), ""
-        )
-        if not self._main:
-            raise _InexactError  # a helper, such as a connection pooler
-        paths = known.read_paths
-        if known.parts:
-            field = known.placeholder.partition("[")[0]
-            names = [entry.get("name") for entry in resource.value(field, ())]
-            if part not in names:
+        # The API server computes the priority from the class, so no manifest has that field.
+        self._pod = pod.with_spec(priority=None)
+
+        main_names = self._rules.container, *whole.additions.jobs
+        container_names = (container.name for container in pod.spec.containers)
+        self._main_name = next((name for name in container_names if name in main_names), "")
+        if not self._main_name:
+            raise _InexactError  # the pod is a helper, such as a connection pooler
+
+        paths = owner_kind.read_paths
+        if owner_kind.parts:
+            # Put in the index of the pod's set: "nodeSets[NAME].count" becomes "nodeSets.0.count".
+            list_field = owner_kind.placeholder.partition("[")[0]
+            set_names = [entry.get("name") for entry in resource.value(list_field, ())]
+            if part not in set_names:
                 raise _InexactError
-            item = f"{field}.{names.index(part)}"
-            paths = {name: path.replace(known.placeholder, item) for name, path in paths.items()}
-        self._paths = {name: f"spec.{path}" for name, path in paths.items()}
+            set_path = f"{list_field}.{set_names.index(part)}"
+            paths = {
+                setting: path.replace(owner_kind.placeholder, set_path)
+                for setting, path in paths.items()
+            }
+        self._paths = {setting: f"spec.{path}" for setting, path in paths.items()}
 
     def apply(self, edit: Edit) -> None:
         if edit.scales_to is not None:
@@ -297,16 +365,17 @@ class _Editor:
         before = as_document(self._pod.spec)
         self._pod = edit.apply_to_pod(self._pod)
         after = as_document(self._pod.spec)
-        if any(with_node_test(after, zone) != after for zone in self._zones):
+        if any(with_node_test(after, zone) != after for zone in self._zone_requirements):
             raise _InexactError  # the operator would add its own requirement
         for setting in dict.fromkeys(changed_settings(before, after)):
             if setting == RESOURCES:
                 self._set_resources(before, after)
             else:
                 path = self._placement_path(setting)
-                sides = value_at(before, setting), value_at(after, setting)
-                stated = self._get(path) or self._rules.default_of(setting, sides[0])
-                self._set(path, _carried(stated, *sides))
+                old = value_at(before, setting)
+                new = value_at(after, setting)
+                stated = self._get(path) or self._rules.default_of(setting, old)
+                self._set(path, _carry_change_over(stated, old, new))
 
     def _prefer_anti_affinity(self) -> None:
         """Switch the operator's own term to preferred, if that is the pod's only required one."""
@@ -325,16 +394,18 @@ class _Editor:
         return value_at(self.document, path)
 
     def _set(self, path: str, value: Any) -> None:
+        """Set the field at a dotted path, and create its parents. None removes the field."""
         *steps, last = path.split(".")
-        place: Any = self.document
+        parent: Any = self.document
         for step in steps:
-            place = place[int(step)] if isinstance(place, list) else place.setdefault(step, {})
+            parent = parent[int(step)] if isinstance(parent, list) else parent.setdefault(step, {})
         if value is None:
-            place.pop(last, None)
+            parent.pop(last, None)
         else:
-            place[last] = value
+            parent[last] = value
 
-    def _pod_spec(self) -> str:
+    def _ensure_pod_spec_path(self) -> str:
+        """Return the path of the embedded pod spec, which is created if the resource has none."""
         if POD_SPEC not in self._paths:
             raise _InexactError
         path = self._paths[POD_SPEC]
@@ -343,84 +414,140 @@ class _Editor:
         return path
 
     def _placement_path(self, setting: str) -> str:
+        """Return the path at which to change a placement setting, such as "tolerations".
+
+        A resource may have a field of its own for the setting, as well as an embedded pod spec.
+        """
         if setting not in PLACEMENT:
             raise _InexactError
         path = self._paths.get(setting, "")
         embedded = f"{self._paths.get(POD_SPEC)}.{setting}"
-        if path and self._get(embedded):  # it overrides the field
+        if path and self._get(embedded):  # the embedded pod spec overrides the resource's field
             if self._get(path) and setting != TOLERATIONS:
                 raise _InexactError  # the pod has a mix of both
             return embedded
-        return path or f"{self._pod_spec()}.{setting}"
+        return path or f"{self._ensure_pod_spec_path()}.{setting}"
 
     def _set_resources(self, before: Any, after: Any) -> None:
-        main = self._main
-        was, now = ({c["name"]: c.get(RESOURCES) for c in s["containers"]} for s in (before, after))
-        if changed_keys(was, now) != [main]:
+        """Carry over a change of the main container's resources between two pod specs."""
+        main = self._main_name
+        old_by_container = _resources_by_container(before)
+        new_by_container = _resources_by_container(after)
+        if changed_keys(old_by_container, new_by_container) != [main]:
             raise _InexactError
-        self._check_init_containers(before, after, was[main], now[main])
-        listed = self._paths.get(CONTAINERS, f"{self._paths.get(POD_SPEC)}.containers")
-        named = (
-            n
-            for n, container in enumerate(self._get(listed) or ())
-            if container.get("name") == main
-        )
-        paths = [*(f"{listed}.{n}.{RESOURCES}" for n in named), self._paths[RESOURCES]]
-        paths = [path for path in paths if self._get(path)]
-        if not paths:  # stating one amount would drop the other defaults
-            embeds = POD_SPEC in self._paths and self._rules.resources_in_pod_spec
-            self._set(self._main_container() if embeds else self._paths[RESOURCES], now[main])
-            return
-        if paths[1:] and not self._rules.pod_spec_overrides:
-            raise _InexactError
-        for side in ("requests", "limits"):
-            old, new = ((containers[main] or {}).get(side, {}) for containers in (was, now))
-            names = [*changed_keys(old, new)]
-            if side == "limits" and self._raises_limits:  # it would sink with its request
-                requests = [containers[main].get("requests", {}) for containers in (was, now)]
-                names += (
-                    n for n in changed_keys(*requests) if n in new and new[n] == requests[0].get(n)
-                )
-            for name in names:
-                stating = [path for path in paths if name in (self._get(f"{path}.{side}") or ())]
-                # A removal must not uncover the value that was overridden.
-                for path in stating if name not in new else (stating or paths)[:1]:
-                    amounts = (self._get(f"{path}.{side}") or {}) | {name: new.get(name)}
-                    self._set(f"{path}.{side}", {k: v for k, v in amounts.items() if v is not None})
+        old = old_by_container[main]
+        new = new_by_container[main]
+        self._check_init_containers(before, after, old, new)
 
-    def _check_init_containers(self, before: Any, after: Any, was: Any, now: Any) -> None:
-        """Require that exactly those change which copy the main container's resources, `was`."""
+        paths = self._stated_resources_paths()
+        if not paths:
+            # The pod has the operator's defaults. Stating one amount would drop the others.
+            is_embedded = POD_SPEC in self._paths and self._rules.resources_in_pod_spec
+            self._set(
+                self._ensure_main_resources_path() if is_embedded else self._paths[RESOURCES], new
+            )
+            return
+        if len(paths) > 1 and not self._rules.pod_spec_overrides:
+            raise _InexactError
+        for section in ("requests", "limits"):
+            old_amounts = (old or {}).get(section, {})
+            new_amounts = (new or {}).get(section, {})
+            names = [*changed_keys(old_amounts, new_amounts)]
+            if section == "limits" and self._raises_limits:
+                # This operator raises a limit to the request. So a limit that equals the old
+                # request could sink with it, and has to be stated.
+                old_requests = old.get("requests", {})
+                for name in changed_keys(old_requests, new.get("requests", {})):
+                    if name in new_amounts and new_amounts[name] == old_requests.get(name):
+                        names.append(name)
+            for name in names:
+                self._set_amount([f"{path}.{section}" for path in paths], name, new_amounts)
+
+    def _stated_resources_paths(self) -> list[str]:
+        """Return the paths that state the main container's resources, the overriding one first."""
+        list_path = self._paths.get(CONTAINERS, f"{self._paths.get(POD_SPEC)}.containers")
+        paths = [
+            f"{list_path}.{index}.{RESOURCES}"
+            for index, container in enumerate(self._get(list_path) or ())
+            if container.get("name") == self._main_name
+        ]
+        paths.append(self._paths[RESOURCES])
+        return [path for path in paths if self._get(path)]
+
+    def _set_amount(self, paths: Sequence[str], name: str, new_amounts: Mapping[str, Any]) -> None:
+        """Give the resource `name` its value in `new_amounts`, or remove it if it has none there.
+
+        `paths` lead to the requests, or to the limits, with the overriding ones first.
+        """
+        stating_paths = [path for path in paths if name in (self._get(path) or ())]
+        if name in new_amounts:
+            changed_paths = [stating_paths[0] if stating_paths else paths[0]]
+        else:
+            # Remove it everywhere, or else a value that was overridden would take effect.
+            changed_paths = stating_paths
+        for path in changed_paths:
+            amounts = (self._get(path) or {}) | {name: new_amounts.get(name)}
+            self._set(path, {key: value for key, value in amounts.items() if value is not None})
+
+    def _check_init_containers(self, before: Any, after: Any, old_main: Any, new_main: Any) -> None:
+        """Require that the edit changes the init containers just as the operator would.
+
+        `old_main` and `new_main` are the main container's resources in the two pod specs. The
+        operator may copy them to the init containers that state none.
+        """
         stated = self._get(f"{self._paths.get(POD_SPEC)}.{INIT_CONTAINERS}") or ()
-        sized = {container.get("name") for container in stated if container.get(RESOURCES)}
-        for old, new in zip(
-            *(spec.get(INIT_CONTAINERS, ()) for spec in (before, after)), strict=True
-        ):
-            follows = self._copies and old.get(RESOURCES) == was and old["name"] not in sized
-            if new.get(RESOURCES) != (now if follows else old.get(RESOURCES)):
+        with_own_resources = {init.get("name") for init in stated if init.get(RESOURCES)}
+        pairs = zip(before.get(INIT_CONTAINERS, ()), after.get(INIT_CONTAINERS, ()), strict=True)
+        for old, new in pairs:
+            copies_main = (
+                self._init_containers_follow
+                and old.get(RESOURCES) == old_main
+                and old["name"] not in with_own_resources
+            )
+            expected = new_main if copies_main else old.get(RESOURCES)
+            if new.get(RESOURCES) != expected:
                 raise _InexactError
 
-    def _main_container(self) -> str:
-        """Return the path of the main container's resources in the embedded pod spec."""
-        listed = f"{self._pod_spec()}.containers"
+    def _ensure_main_resources_path(self) -> str:
+        """Return the path of the main container's resources in the embedded pod spec.
+
+        The container is added to that pod spec if it is not there.
+        """
+        list_path = f"{self._ensure_pod_spec_path()}.containers"
         main = self._rules.container
-        containers = self._get(listed) or []
+        containers = self._get(list_path) or []
         names = [container.get("name") for container in containers]
         if main not in names:
-            self._set(listed, [*containers, {"name": main}])
-        return f"{listed}.{[*names, main].index(main)}.{RESOURCES}"
+            self._set(list_path, [*containers, {"name": main}])
+            names.append(main)
+        return f"{list_path}.{names.index(main)}.{RESOURCES}"
 
 
-def _carried(stated: Any, before: Any, after: Any) -> Any:
-    """Apply the change of a pod's field to the resource's field, which lacks what others added."""
+def _resources_by_container(spec: Any) -> dict[str, Any]:
+    return {container["name"]: container.get(RESOURCES) for container in spec["containers"]}
+
+
+def _carry_change_over(stated: Any, before: Any, after: Any) -> Any:
+    """Return the new value of the resource's field, after the pod's field has changed.
+
+    `stated` is the value in the resource, and `before` and `after` are the pod's. The pod may have
+    more than is stated, such as the default tolerations. Those additions are not copied, and an
+    edit that removes one raises `_InexactError`. None means that the field is to be removed.
+    """
     if (stated or None) == (before or None):
         return after
     if isinstance(before, dict):
-        stated, after = stated or {}, after or {}
-        keys = changed_keys(before, after)
-        new = stated | {k: _carried(stated.get(k), before.get(k), after.get(k)) for k in keys}
-        return {key: value for key, value in new.items() if value is not None} or None
+        stated = stated or {}
+        after = after or {}
+        changed = {
+            key: _carry_change_over(stated.get(key), before.get(key), after.get(key))
+            for key in changed_keys(before, after)
+        }
+        merged = stated | changed
+        return {key: value for key, value in merged.items() if value is not None} or None
     if isinstance(before, list):
-        stated, after = stated or [], after or []
+        stated = stated or []
+        after = after or []
         removed = [item for item in before if item not in after]
         if all(item in stated for item in removed):
             added = [item for item in after if item not in before and item not in stated]
@@ -435,17 +562,19 @@ def _parents(value: Any, steps: Sequence[str]) -> Iterator[tuple[int, Any]]:
         value = value_at(value, step)
 
 
-def _tests(document: Any, steps: Sequence[str]) -> Iterator[Operation]:
+def _item_tests(document: Any, steps: Sequence[str]) -> Iterator[Operation]:
     """Yield a test of each list item on a path, so that the patch fails if the item has moved."""
     for depth, parent in _parents(document, steps):
         item = value_at(parent, steps[depth]) if isinstance(parent, list) else None
         path = "/".join(("", *steps[: depth + 1]))
+        # These fields identify a container or a set, a toleration, and a topology rule.
         keys = (key for key in ("name", "key", "topologyKey") if value_at(item, key))
         if key := next(keys, ""):
             yield {"op": "test", "path": f"{path}/{key}", "value": value_at(item, key)}
 
 
 def _merge_patch(before: Any, after: Any) -> Any:
+    """Return the JSON merge patch (RFC 7386) that turns `before` into `after`."""
     if not (isinstance(before, dict) and isinstance(after, dict)):
         return after
     return {k: _merge_patch(before.get(k), after.get(k)) for k in changed_keys(before, after)}

@@ -1,4 +1,9 @@
-"""The Run, Wait and Check rows of a fix's steps, and the same commands as a script."""
+"""Arranges the steps of a fix for printing: as labelled rows, or as a shell script.
+
+A Run row has commands that can be pasted together. A Wait row says what must happen before the next
+commands, such as "until the new nodes are Ready", or what the user must do by hand. A Check row has
+a read-only command that confirms the cause.
+"""
 
 from collections.abc import Iterator, Sequence
 from itertools import groupby, takewhile
@@ -12,28 +17,30 @@ from kschedx.advice.kubectl.shell import in_sequence, pasted_lines
 from kschedx.base.words import join_all
 from kschedx.diagnosis.rows.row import Label, Row
 
-_HELD: Final = "Do the steps that have no command first. Only then run this:"
+_RUN_LATER_COMMENT: Final = "Do the steps that have no command first. Only then run this:"
+"""The comment in a script above the commands that are commented out."""
 _Block = tuple[Label, list[str]]
 """Commands that can be pasted together, or the texts of the Wait rows between them."""
 
 
 def command_rows(steps: Sequence[Step]) -> Iterator[Row]:
-    """Yield the rows in the order in which to follow them. A step for a person ends a Run row."""
+    """Yield the Check, Run and Wait rows of the steps, in the order in which to follow them."""
     yield from check_rows([step for step in steps if step.confirms_first])
     blocks = _blocks(steps)
-    if any(label is Label.RUN for label, _ in blocks):  # or else the action says it all
-        for place, (label, texts) in enumerate(blocks, 1):
+    # Without any command, Wait rows would only repeat the fix's line of action.
+    if any(label is Label.RUN for label, _ in blocks):
+        for number, (label, texts) in enumerate(blocks, 1):
             if label is Label.RUN:
                 yield Row(label, "", pasted_lines(in_sequence(texts)))
             else:
-                # The user is about to apply anyway, and no command waits for that.
-                is_obvious = place == len(blocks) and texts == [APPLY.wait]
+                # The user is about to apply the manifests anyway, and no command waits for that.
+                is_obvious = number == len(blocks) and texts == [APPLY.wait]
                 yield from (Row(label, text, is_detail=is_obvious) for text in texts)
     yield from check_rows([step for step in steps if not step.confirms_first])
 
 
 def is_one_line(rows: Sequence[Row]) -> bool:
-    """Return whether the commands take no more room than saying where to find them."""
+    """Return whether the Run rows have just one line, which is too little to be worth hiding."""
     return sum(len(row.lines) for row in rows if row.label is Label.RUN) == 1
 
 
@@ -44,49 +51,64 @@ def check_rows(steps: Sequence[Step]) -> Iterator[Row]:
 
 
 def script(steps: Sequence[Step]) -> Iterator[str]:
-    """Yield a command line for each Run row. Those that must wait for a person are comments."""
-    for place, (label, texts) in enumerate(_blocks(steps)):
-        if label is Label.RUN and not place:
+    """Yield the lines of a script for the steps. Commands after a Wait row are commented out."""
+    for index, (label, texts) in enumerate(_blocks(steps)):
+        is_first = index == 0
+        if label is Label.RUN and is_first:
             yield in_sequence(texts)
         elif label is Label.RUN:
-            yield from (f"# {line}" for line in (_HELD, *in_sequence(texts).splitlines()))
-        elif not place and steps[0].wait and commands(steps):  # no line of the action says so
+            yield from (
+                f"# {line}" for line in (_RUN_LATER_COMMENT, *in_sequence(texts).splitlines())
+            )
+        elif is_first and steps[0].wait and commands(steps):
+            # The fix's line of action does not say what the first commands wait for.
             yield f"# Wait {steps[0].wait}."
 
 
 def commands(steps: Sequence[Step]) -> tuple[str, ...]:
     """Return the commands of all Run rows."""
-    return tuple(text for label, text in _parts(steps) if label is Label.RUN)
+    return tuple(text for label, text in _commands_and_waits(steps) if label is Label.RUN)
 
 
 def _blocks(steps: Sequence[Step]) -> list[_Block]:
-    groups = groupby(_parts(steps), key=lambda part: part[0])
-    return [(label, list(dict.fromkeys(text for _, text in parts))) for label, parts in groups]
+    """Group consecutive commands, and consecutive waits, without repeating a text in a group."""
+    blocks: list[_Block] = []
+    for label, entries in groupby(_commands_and_waits(steps), key=lambda entry: entry[0]):
+        texts = dict.fromkeys(text for _, text in entries)
+        blocks.append((label, list(texts)))
+    return blocks
 
 
-def _parts(steps: Sequence[Step]) -> Iterator[tuple[Label, str]]:
-    done = {""}
-    pairs = [_commands_of(step, steps[n:]) for n, step in enumerate(steps, 1)]
-    for place, step in enumerate(steps):
-        for command in pairs[place]:
-            if command not in done:
-                done.add(command)
+def _commands_and_waits(steps: Sequence[Step]) -> Iterator[tuple[Label, str]]:
+    """Yield (RUN, command) for each distinct command, and (WAIT, text) for each pause, in order."""
+    seen = {""}  # an empty command is never yielded
+    commands_by_step = [_commands_of(step, steps[index + 1 :]) for index, step in enumerate(steps)]
+    for index, step in enumerate(steps):
+        for command in commands_by_step[index]:
+            if command not in seen:
+                seen.add(command)
                 yield Label.RUN, command
-        more_follows = any({*pair} - done for pair in pairs[place + 1 :])
-        is_by_hand = not step.command and step.code != RecreatePods.code  # a Note has that
-        if is_by_hand or step.scaled_by or (more_follows and (step.wait or not step.command)):
-            yield Label.WAIT, _wait_for(step, steps, place)
+        more_commands_follow = any({*later} - seen for later in commands_by_step[index + 1 :])
+        delays_commands = more_commands_follow and (step.wait or not step.command)
+        if _is_done_by_hand(step) or step.scaled_by or delays_commands:
+            yield Label.WAIT, _wait_text(step, steps, index)
+
+
+def _is_done_by_hand(step: Step) -> bool:
+    """Return whether a step has no command. Recreating pods does not count: a Note row has that."""
+    return not step.command and step.code != RecreatePods.code
 
 
 def _commands_of(step: Step, later: Sequence[Step]) -> tuple[str, str]:
     """Return a step's prerequisite and command. A joint command comes with its last step."""
     if not (step.command and step.joint_command):
         return step.prerequisite, step.command
-    is_last = all(each.joint_command != step.joint_command for each in later)
+    is_last = all(other.joint_command != step.joint_command for other in later)
     return step.prerequisite, step.joint_command if is_last else ""
 
 
-def _wait_for(step: Step, steps: Sequence[Step], place: int) -> str:
+def _wait_text(step: Step, steps: Sequence[Step], index: int) -> str:
+    """Return the text of the Wait row after `step`, which is `steps[index]`."""
     if step.scaled_by:
         return f"until {step.scaled_by} has changed the number of replicas"
     if step.deployed_by and not step.command:
@@ -94,21 +116,25 @@ def _wait_for(step: Step, steps: Sequence[Step], place: int) -> str:
     if step.wait:
         return step.wait
     if step.target is not None:
-        return f"until you have changed {_changed_together(steps, place)}"
+        return f"until you have changed {_name_objects_changed_together(steps, index)}"
     return f"until you have done this: {step.message}"
 
 
-def _changed_together(steps: Sequence[Step], place: int) -> str:
-    """Name the object of the step at `place`, and those of its neighbours that a person edits."""
+def _name_objects_changed_together(steps: Sequence[Step], index: int) -> str:
+    """Name the object of `steps[index]`, with those of the adjacent steps that are made by hand.
 
-    def is_edit(step: Step) -> bool:
+    All these steps then get the same text, and so share one Wait row.
+    """
+
+    def is_manual_edit(step: Step) -> bool:
         has_other_wait = step.scaled_by or step.deployed_by or step.wait
-        is_by_hand = not step.command and step.code != RecreatePods.code
-        return is_by_hand and step.target is not None and not has_other_wait
+        return _is_done_by_hand(step) and step.target is not None and not has_other_wait
 
-    together = [steps[place]]
-    if is_edit(steps[place]):
-        before = list(takewhile(is_edit, reversed(steps[:place])))
-        together = [*reversed(before), *takewhile(is_edit, steps[place:])]
-    names = (e.owner or f"{e.target.kind} {e.target.name}" for e in together if e.target)
+    adjacent = [steps[index]]
+    if is_manual_edit(steps[index]):
+        earlier = list(takewhile(is_manual_edit, reversed(steps[:index])))
+        adjacent = [*reversed(earlier), *takewhile(is_manual_edit, steps[index:])]
+    names = (
+        step.owner or f"{step.target.kind} {step.target.name}" for step in adjacent if step.target
+    )
     return join_all(list(dict.fromkeys(map(str, names))))

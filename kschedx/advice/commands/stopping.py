@@ -1,4 +1,10 @@
-"""The commands with which advice stops, scales, removes or evicts a workload."""
+"""Adds commands to advice that scales, stops or deletes a workload, or loosens its budget.
+
+Each public function takes a `ManualStep`, which is a piece of advice that is not simulated, and
+returns it with a command such as `kubectl scale`. The step stays without a command if a controller
+or a deployment tool would undo it. A step's `until` says what must happen before the command is
+run, such as that the workload's owner agrees.
+"""
 
 from collections.abc import Sequence
 
@@ -24,42 +30,46 @@ from kschedx.model.snapshot.snapshot import Snapshot
 
 
 def with_replicas(step: ManualStep, item: object, count: int, snapshot: Snapshot) -> ManualStep:
-    """Add the command that scales a workload, unless a controller sets its replicas."""
+    """Add the command that scales a workload to `count`, unless a controller sets its replicas."""
     if not isinstance(item, Scalable) or _is_managed(item):
         return step
     target = ObjectIdentity.of(item)
     scaler = scaler_of(target, snapshot) if item.replicas else None
     if scaler and count:
-        return step
-    known, own_name = scaler_behind(scaler) if scaler else (HPA, "")
-    if known.pause:  # only a plain HPA rests at 0 replicas
-        place = known.kind.lower(), own_name, "-n", item.namespace
-        return replace(step, command=kubectl("annotate", *place, known.pause, "--overwrite"))
+        return step  # the autoscaler would overwrite the number
+    # A plain HPA leaves a workload with 0 replicas alone. Others, such as KEDA, must be paused.
+    scaler_kind, scaler_name = scaler_behind(scaler) if scaler else (HPA, "")
+    if scaler_kind.pause:
+        scaler_arguments = scaler_kind.kind.lower(), scaler_name, "-n", item.namespace
+        pause_command = kubectl("annotate", *scaler_arguments, scaler_kind.pause, "--overwrite")
+        return replace(step, command=pause_command)
     name = f"{target.kind.lower()}/{item.name}"
     command = kubectl("scale", name, "-n", item.namespace, f"--replicas={count}")
     diff = field_diff(object_name(item), "spec.replicas", item.replicas, count)
-    return _lasting(step, item, command, diff, snapshot)
+    return _with_command_or_diff(step, item, command, diff, snapshot)
 
 
 def with_stop(step: ManualStep, pods: Sequence[Pod], snapshot: Snapshot) -> ManualStep:
     """Add the command that stops these pods for good, if they have one owner or none."""
     if not any(pod.metadata.controller for pod in pods):
         keys = tuple(pod.key for pod in pods)
-        gone = Row(Label.HARM, "nothing recreates a pod without a controller")
-        step = replace(step, notes=(*step.notes, gone), deleted_pods=keys)
+        harm = Row(Label.HARM, "nothing recreates a pod without a controller")
+        step = replace(step, notes=(*step.notes, harm), deleted_pods=keys)
         return step.after(
             f"until the owner of {join_few_names(keys)} has agreed", delete_command(keys)
         )
-    item, *others = (template_owner(pod, snapshot) for pod in pods)
-    if item is None or any(other != item for other in others):
+    workload, *other_workloads = (template_owner(pod, snapshot) for pod in pods)
+    if workload is None or any(other != workload for other in other_workloads):
         return step
-    name = object_name(item)
+    name = object_name(workload)
     step = replace(step, until=f"until the owner of {name} has agreed to stop all its pods")
-    if isinstance(item, Job) and not _is_managed(item):
-        command = patch_command("Job", item.namespace, item.name, {"spec": {"suspend": True}})
+    if isinstance(workload, Job) and not _is_managed(workload):
+        command = patch_command(
+            "Job", workload.namespace, workload.name, {"spec": {"suspend": True}}
+        )
         diff = field_diff(name, "spec.suspend", None, after=True)
-        return _lasting(step, item, command, diff, snapshot)
-    return with_replicas(step, item, 0, snapshot)
+        return _with_command_or_diff(step, workload, command, diff, snapshot)
+    return with_replicas(step, workload, 0, snapshot)
 
 
 def with_removal(step: ManualStep, item: Object | None, snapshot: Snapshot) -> ManualStep:
@@ -70,44 +80,55 @@ def with_removal(step: ManualStep, item: Object | None, snapshot: Snapshot) -> M
     name = object_name(item)
     command = kubectl("delete", target.kind.lower(), item.name, "-n", item.namespace)
     step = replace(step, until=f"until you are sure that nothing needs {name}")
-    return _lasting(step, item, command, Diff(name, "", ("- (the whole manifest)",)), snapshot)
+    return _with_command_or_diff(
+        step, item, command, Diff(name, "", ("- (the whole manifest)",)), snapshot
+    )
 
 
 def with_looser_budget(
     step: ManualStep, budget: PodDisruptionBudget, pods: Sequence[Pod], snapshot: Snapshot
 ) -> ManualStep:
-    """Add the patch that lets these pods go, even if none of their replacements becomes Ready."""
+    """Add the patch of the budget that lets a drain evict these pods.
+
+    The new limit is enough even if none of their replacements becomes Ready.
+    """
     spec = budget.spec
     status = budget.status
     name = object_name(budget)
-    left = max(0, status.current_healthy - sum(pod.ready for pod in pods))
+    healthy_after = max(0, status.current_healthy - sum(pod.ready for pod in pods))
     # A budget that needs no healthy pod, and has none, still keeps a pod that is not Ready.
-    keeps_unready = not left and not all(pod.ready for pod in pods)
+    keeps_unready = not healthy_after and not all(pod.ready for pod in pods)
     if _is_managed(budget) or status.sync_failed or not status.expected_pods or keeps_unready:
         return step
     field = "minAvailable"
     old = spec.min_available
-    new = left
+    new = healthy_after
     if spec.max_unavailable is not None:
         field = "maxUnavailable"
         old = spec.max_unavailable
-        new = status.expected_pods - left
+        new = status.expected_pods - healthy_after
     command = patch_command("pdb", budget.namespace, budget.name, {"spec": {field: new}})
     diff = diff_of(name, {} if old is None else {field: old}, {field: new}, "spec")
-    undo = [] if old is None else [Row(Label.NOTE, f"after the drain, set {field} back to {old}")]
+    undo_notes = (
+        [] if old is None else [Row(Label.NOTE, f"after the drain, set {field} back to {old}")]
+    )
     until = f"until the owner of {name} has agreed"
-    step = replace(step, notes=(*step.notes, *undo), until=until)
-    return _lasting(step, budget, command, diff, snapshot)
+    step = replace(step, notes=(*step.notes, *undo_notes), until=until)
+    return _with_command_or_diff(step, budget, command, diff, snapshot)
 
 
 def _is_managed(item: Object) -> bool:
+    """Return whether a controller or an operator owns the object, and would undo a change."""
     return bool(item.metadata.controller or operator_of(item))
 
 
-def _lasting(
+def _with_command_or_diff(
     step: ManualStep, item: Object, command: str, diff: Diff, snapshot: Snapshot
 ) -> ManualStep:
-    """Give the step the command, and the diff too if a tool deploys the object."""
+    """Give the step the command. If a tool deploys the object, add the diff and where to make it.
+
+    The command is left out if that tool would revert it.
+    """
     if (source := managed_by(item, snapshot)) is None:
         return replace(step, command=command)
     notes = *step.notes, source_row(source)

@@ -1,10 +1,16 @@
-"""The edits that add nodes and let a pod use their pool, and their wording."""
+"""The edit that adds nodes to a cluster, and the sentences that describe it.
+
+New nodes are modelled as copies of an existing node, with a few differences, such as another zone
+or more memory. `AddNode` puts such copies into the cluster for a simulation. It also words the fix
+as people would order it, such as "add 2 nodes to pool general" or "add a Windows node pool". The
+parameter `wording` holds the pending pod, the cluster, and the cluster's pools of nodes.
+"""
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import ClassVar, Final, Self
 
-from kschedx.advice.edits.edit import NODE_OWNER, Cost, Edit, PodEdit, Wording
+from kschedx.advice.edits.edit import NODE_OWNER, Cost, Edit, Wording
 from kschedx.advice.kubectl.pool_growth import PoolResize
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import Record, replace
@@ -13,10 +19,9 @@ from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node, Taint
 from kschedx.model.api.optional import RESOURCE_SLICE
-from kschedx.model.api.pod import Affinity, NodeAffinity, Pod
+from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import ResourceQuota
 from kschedx.model.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY, format_exact, show
-from kschedx.model.api.selectors import IN, NodeSelector, NodeSelectorRequirement, NodeSelectorTerm
 from kschedx.model.cluster.claims import (
     bound_volumes,
     satisfies_volume_affinity,
@@ -52,13 +57,14 @@ from kschedx.model.ecosystem.taints import CONTROL_PLANE, LEAVING
 
 NEW_DOMAIN: Final = "another-than-"
 """The prefix of a made-up label value for a new zone or other domain: "another-than-zone-a"."""
-_NEW: Final = "new-like"
+_NEW_NODE_PREFIX: Final = "new-like"
 _ROUND_AMOUNTS: Final = {CPU: 1000, MEMORY: 1 << 30, EPHEMERAL_STORAGE: 1 << 30}
+"""The steps to which the size of a new node is rounded up: whole cores, and whole Gi."""
 
 
 def is_new_node(name: str) -> bool:
     """Return whether the name is one that kschedx has invented for a node that a fix adds."""
-    return name.startswith(_NEW)
+    return name.startswith(_NEW_NODE_PREFIX)
 
 
 class AddedNodes(Record):
@@ -85,11 +91,14 @@ class AddNode(Edit):
     cost: ClassVar[Cost] = Cost.NODE_ADDED
     is_ask_obvious: ClassVar[bool] = True
     like: str
+    """The name of the existing node that is copied."""
     cpu_milli: int
+    """The allocatable cpu of the copied node. `memory_bytes` is its allocatable memory."""
     memory_bytes: int
     labels: tuple[tuple[str, str], ...] = ()
     """The labels in which the new node differs from the node that it copies."""
     untainted: bool = False
+    """Whether the new node lacks the taints of the node that it copies."""
     room: tuple[tuple[str, int], ...] = ()
     """The resources that must be larger on the new node than on the node that it copies.
 
@@ -99,11 +108,11 @@ class AddNode(Edit):
     """Whether the new node is a worker that is copied from a control plane node."""
     count: int = 1
     count_at_once: int = 0
-    """The higher number that it takes unless the nodes come one at a time; 0 if there is none."""
+    """How many nodes it takes if they join all at once, if that is more than `count`; else 0."""
     in_zone: bool = False
     """Whether a pod that the nodes are for needs their zone, such as for its volume."""
     by_minimum: bool = False
-    """Whether Cluster Autoscaler adds no node for these pods, so that a maximum does not help."""
+    """Whether the pool's minimum must rise, as Cluster Autoscaler adds no node for these pods."""
     like_is_leaving: bool = False
     """Whether the copied node's only taints say that it is about to be removed."""
 
@@ -123,24 +132,23 @@ class AddNode(Edit):
     ) -> Self:
         """Create the edit that adds a node like this one, with the given differences."""
         size = like.allocatable.get(CPU, 0), like.allocatable.get(MEMORY, 0)
-        tainted = any(taint.key in LEAVING for taint in like.node.spec.taints)
-        leaving = tainted and not permanent_taints(like.node)
-        return cls(like.name, *size, labels, untainted, like_is_leaving=leaving)
+        has_leaving_taint = any(taint.key in LEAVING for taint in like.node.spec.taints)
+        is_leaving = has_leaving_taint and not permanent_taints(like.node)
+        return cls(like.name, *size, labels, untainted, like_is_leaving=is_leaving)
 
     def with_capacity_for(self, asked: Mapping[str, int], cluster: ClusterView) -> Self:
         """Return this edit with the new node made large enough for the requests in `asked`.
 
         The node also gets room for its DaemonSet pods.
         """
-        taken = self.empty_node(cluster).requested
-        size = cluster.nodes[self.like].allocatable
-        size = {**resources_of_devices(self.like, cluster.snapshot), **size}
-        needed = [(name, amount + taken.get(name, 0)) for name, amount in sorted(asked.items())]
-        room = (
-            (name, amount + -amount % _ROUND_AMOUNTS.get(name, 1))
-            for name, amount in needed
-            if amount > size.get(name, 0)
-        )
+        daemon_requests = self.empty_node(cluster).requested
+        allocatable = cluster.nodes[self.like].allocatable
+        offered = {**resources_of_devices(self.like, cluster.snapshot), **allocatable}
+        room = []
+        for resource, request in sorted(asked.items()):
+            needed = request + daemon_requests.get(resource, 0)
+            if needed > offered.get(resource, 0):
+                room.append((resource, _round_up(resource, needed)))
         return replace(self, room=tuple(room))
 
     def milder(self) -> list[Self]:
@@ -165,43 +173,47 @@ class AddNode(Edit):
     @property
     def name(self) -> str:
         """The name of the first new node."""
-        return "-".join(filter(None, (_NEW, self.like, dict(self.labels).get(ZONE))))
+        return "-".join(filter(None, (_NEW_NODE_PREFIX, self.like, dict(self.labels).get(ZONE))))
 
     @property
     def names(self) -> list[str]:
-        return [self.name, *(f"{self.name}-{n}" for n in range(2, self.count + 1))][: self.count]
+        """The names of all new nodes. From the second on, they end in their number."""
+        if self.count < 1:
+            return []
+        return [self.name, *(f"{self.name}-{number}" for number in range(2, self.count + 1))]
 
     @property
     def differences(self) -> int:
+        """The number of ways in which the new node differs from the node that it copies."""
         return len(self.room) + len(self.labels) + self.untainted
 
     @property
     def needs_new_pool(self) -> bool:
         """Whether the nodes differ from the copied one in what all nodes of a pool share."""
-        of_pool = (*OS_LABELS, *POOL_LABELS, *MACHINE_LABELS)
+        pool_wide_labels = (*OS_LABELS, *POOL_LABELS, *MACHINE_LABELS)
         differs = self.room or self.worker or self.untainted
         return bool(differs) or any(
-            key in of_pool or POOL_KEY.search(key) for key, _ in self.labels
+            key in pool_wide_labels or POOL_KEY.search(key) for key, _ in self.labels
         )
 
     @property
     def message(self) -> str:
         size = f" ({show(CPU, self.cpu_milli)} cpu, {show(MEMORY, self.memory_bytes)})"
-        but = [f"with {key}={value}" for key, value in self.labels]
+        differences = [f"with {key}={value}" for key, value in self.labels]
         if self.room:
-            least = (f"at least {format_exact(name, amount)} {name}" for name, amount in self.room)
-            but.append(f"with {' and '.join(least)}")
+            minima = (f"at least {format_exact(name, amount)} {name}" for name, amount in self.room)
+            differences.append(f"with {' and '.join(minima)}")
         if self.worker:
-            but.append("as a worker")
+            differences.append("as a worker")
         if self.untainted or self.like_is_leaving:
-            but.append("without its taints")
-        different = f", but {' and '.join(but)}" if but else ""
+            differences.append("without its taints")
+        but_clause = f", but {' and '.join(differences)}" if differences else ""
         nodes = inflect(self.count, "one node", f"{self.count} nodes")
-        order = ", one at a time" if self.count_at_once else ""
-        return f"add {nodes} like {self.like}{size}{different}{order}"
+        pace = ", one at a time" if self.count_at_once else ""
+        return f"add {nodes} like {self.like}{size}{but_clause}{pace}"
 
     def added_nodes(self, wording: Wording) -> AddedNodes:
-        """Return the new nodes in the terms in which people order them."""
+        """Return the count, pool, zone and machine type of the new nodes."""
         like = wording.cluster.nodes[self.like]
         zone = dict(self.labels).get(ZONE, "")
         if not zone and (self.in_zone or needs_zone(wording.pod, wording.cluster)):
@@ -213,27 +225,31 @@ class AddNode(Edit):
 
     def describe(self, wording: Wording) -> str:
         if self.needs_new_pool:
-            return self._describe_new_kind(wording, _in_zone(self.added_nodes(wording).zone))
+            return self._describe_new_kind(wording, _zone_clause(self.added_nodes(wording).zone))
         action = self.describe_with((), wording)
         return f"{action}, one at a time" if self.count_at_once else action
 
     def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
-        parts = [edit.added_nodes(wording) for edit in (self, *others)]
+        additions = [edit.added_nodes(wording) for edit in (self, *others)]
         if self.needs_new_pool:
             return self._describe_in_zones(others, wording)
-        if len({(part.pool, part.machine_type) for part in parts}) > 1:
+        if len({(part.pool, part.machine_type) for part in additions}) > 1:
             return ""
-        action = self._action(parts, wording)
-        zones = _by_zone(parts)
-        if len(zones) == 1 or "" in zones:
-            return f"{action}{_in_zone(min(zones))}{self._label_clause(wording)}"
-        shares = ", ".join(f"{zones[zone]}{_in_zone(zone)}" for zone in sorted(zones))
+        action = self._describe_growth(additions, wording)
+        count_by_zone = _count_by_zone(additions)
+        if len(count_by_zone) == 1 or "" in count_by_zone:
+            return f"{action}{_zone_clause(min(count_by_zone))}{self._label_clause(wording)}"
+        shares = ", ".join(
+            f"{count_by_zone[zone]}{_zone_clause(zone)}" for zone in sorted(count_by_zone)
+        )
         return f"{action}{self._label_clause(wording)}: {shares}"
 
     def _describe_in_zones(self, others: Sequence[Self], wording: Wording) -> str:
         """Describe the same new kind of node in several zones; empty if the kinds differ."""
         edits = self, *others
-        if len({(e.room, e.worker, e.untainted, e.for_zone("").labels) for e in edits}) > 1:
+        # With the zone blanked out, the labels of nodes of one kind are equal.
+        kinds = {(e.room, e.worker, e.untainted, e.for_zone("").labels) for e in edits}
+        if len(kinds) > 1:
             return ""
         zones = sorted({edit.added_nodes(wording).zone for edit in edits} - {""})
         together = replace(self, count=sum(edit.count for edit in edits))
@@ -241,7 +257,7 @@ class AddNode(Edit):
             wording, f" in {noun_and_names('zone', zones)}" if zones else ""
         )
 
-    def _action(self, parts: Sequence[AddedNodes], wording: Wording) -> str:
+    def _describe_growth(self, parts: Sequence[AddedNodes], wording: Wording) -> str:
         """Return words such as "add 2 nodes to pool general (m6i.2xlarge)"."""
         like = wording.cluster.nodes[self.like].node
         target_pools = wording.target_pools
@@ -251,9 +267,10 @@ class AddNode(Edit):
         if pool.maximum is not None:  # Cluster Autoscaler would remove a node that is added by hand
             if any(part.zone not in ("", *pool.zones) for part in parts):
                 return f"give pool {pool.name} another node group, with a minimum of {nodes}"
-            return self._raise_limits(self.growth(parts, wording), pool.name, count)
-        if target_pools.prefers_pool_names and pool.nodes[1:]:
-            if pool.is_labelled or target_pools.all_pools.items[1:]:
+            return self._describe_higher_limits(self.growth(parts, wording), pool.name, count)
+        # In a large cluster, people think in pools. In a small one, a node's name says more.
+        if target_pools.prefers_pool_names and len(pool.nodes) > 1:
+            if pool.is_labelled or len(target_pools.all_pools.items) > 1:
                 return f"add {nodes} to pool {pool.name} ({machine_type(like)})"
             return f"add {nodes} like the others ({machine_type(like)})"
         if pool.is_labelled and len({part.zone for part in parts}) > 1:  # no one node is the model
@@ -267,19 +284,22 @@ class AddNode(Edit):
     def growth(self, parts: Sequence[AddedNodes], wording: Wording) -> PoolResize:
         """Return the settings with which the copied node's pool gets all these nodes."""
         return PoolResize.of(
-            wording.target_pools.all_pools.by_node[self.like], _by_zone(parts), wording.cluster
+            wording.target_pools.all_pools.by_node[self.like],
+            _count_by_zone(parts),
+            wording.cluster,
         )
 
-    def _raise_limits(self, growth: PoolResize, pool: str, count: int) -> str:
-        each = " per zone" if growth.zones > 1 and not growth.has_total else ""
-        to = f"to {growth.limit}{each}, for {format_count(count, 'more node')}"
+    def _describe_higher_limits(self, growth: PoolResize, pool: str, count: int) -> str:
+        """Return the words for raising an autoscaled pool's limits, to get `count` more nodes."""
+        per_zone = " per zone" if growth.zones > 1 and not growth.has_total else ""
+        to_limit = f"to {growth.limit}{per_zone}, for {format_count(count, 'more node')}"
         name = f"node group {growth.group}" if growth.is_part else f"pool {pool}"
         if growth.limit > growth.maximum and not self.by_minimum:
-            return f"raise the maximum of {name} from {growth.maximum} {to}"
+            return f"raise the maximum of {name} from {growth.maximum} {to_limit}"
         name = f"{name} (now {format_count(growth.now, 'node')})"
         if growth.limit > growth.maximum:
-            return f"raise the minimum and the maximum of {name} {to}"
-        return f"raise the minimum of {name} from {growth.minimum} {to}"
+            return f"raise the minimum and the maximum of {name} {to_limit}"
+        return f"raise the minimum of {name} from {growth.minimum} {to_limit}"
 
     def extra_labels(self, wording: Wording) -> dict[str, str]:
         """Return the labels that the nodes need, and that their pool does not give."""
@@ -287,95 +307,106 @@ class AddNode(Edit):
         target_pools = wording.target_pools
         if labels or not target_pools.prefers_pool_names:
             return labels
-        like = wording.cluster.nodes[self.like].labels
-        pool = [
-            wording.cluster.nodes[name] for name in target_pools.all_pools.by_node[self.like].nodes
-        ]
-        keys = sorted(target_pools.selectors.keys() & like.keys() - {ZONE})
-        return {k: like[k] for k in keys if any(node.labels.get(k) != like[k] for node in pool)}
+        # The fix names only the pool, but the pod may select a label that some of its nodes lack.
+        copied = wording.cluster.nodes[self.like].labels
+        pool = target_pools.all_pools.by_node[self.like]
+        pool_nodes = [wording.cluster.nodes[name] for name in pool.nodes]
+        for key in sorted(target_pools.selectors.keys() & (copied.keys() - {ZONE})):
+            if any(node.labels.get(key) != copied[key] for node in pool_nodes):
+                labels[key] = copied[key]
+        return labels
 
     def _label_clause(self, wording: Wording) -> str:
-        joint = ", but with " if dict(self.labels).keys() - {ZONE} else ", with "
-        names = [
-            f"the label {k}={value}" for k, value in sorted(self.extra_labels(wording).items())
-        ]
-        return f"{joint}{join_all(names)}" if names else ""
+        """Return a clause such as ", with the label a=b"; empty if no extra label is needed."""
+        opening = ", but with " if dict(self.labels).keys() - {ZONE} else ", with "
+        labels = sorted(self.extra_labels(wording).items())
+        phrases = [f"the label {key}={value}" for key, value in labels]
+        return f"{opening}{join_all(phrases)}" if phrases else ""
 
-    def _describe_new_kind(self, wording: Wording, place: str) -> str:
-        """Describe nodes that no pool has, with all that they need."""
+    def _describe_new_kind(self, wording: Wording, zone_clause: str) -> str:
+        """Describe nodes that no pool has, with all that they need.
+
+        `zone_clause` is a phrase such as " in zone a", or empty.
+        """
         like = wording.cluster.nodes[self.like]
         labels = dict(self.labels)
         labels.pop(ZONE, None)
-        pool, needs = _take_machine(labels)
-        if self.untainted:  # the sentence does not name the copied node
-            labels = self._required_labels(wording) | labels
-        resized = any(name in (CPU, MEMORY) for name, _ in self.room)
+        pool_phrase, needs = _pop_machine_labels(labels)
+        is_resized = any(name in (CPU, MEMORY) for name, _ in self.room)
         sizes = dict(self.room)
-        if pool or resized or self.worker or self.untainted:  # only "like n1" implies the rest
-            sizes = self._devices(wording, like) | sizes
-            needs += self._device_claims(wording)
-        if pool or self.untainted:
+        # Only "like n1" implies all else that the copied node has. Other sentences must spell out
+        # what the pod relies on.
+        if self.untainted:
+            labels = self._required_labels(wording) | labels
+        if pool_phrase or is_resized or self.worker or self.untainted:
+            sizes = self._extended_requests(wording, like) | sizes
+            needs += self._describe_claimed_devices(wording)
+        if pool_phrase or self.untainted:
             sizes = self._large_requests(wording, like) | sizes
         if sizes:
-            amounts = join_all([_amount(name, amount) for name, amount in sizes.items()])
-            rounded = sizes.keys() & _ROUND_AMOUNTS.keys()
-            needs.append(f"at least {amounts}{' allocatable' if rounded else ''}")
+            needs.append(_describe_least_size(sizes))
         needs += [f"the label {key}={value}" for key, value in labels.items()]
-        having = f" with {join_all(needs)}" if needs else ""
-        more = f",{having}" if needs else ""
-        size = f" of {self.count} nodes" if self.count > 1 else ""
-        kind = "worker node" if self.worker else "node"
-        nodes = inflect(self.count, f"a {kind}", f"{self.count} {kind}s")
-        if pool:
-            return f"add a {pool}{size}{place}{having}"
-        if resized and not self.untainted:
-            model = wording.target_pools.describe_nodes(
-                wording.target_pools.all_pools.by_node[self.like].nodes
-            )
-            return (
-                f"add {nodes} larger than "
-                f"{f'those of {model}' if model else self.like}{place}{more}"
-            )
+
+        with_needs = f" with {join_all(needs)}" if needs else ""
+        comma_with_needs = f",{with_needs}" if needs else ""
+        pool_size = f" of {self.count} nodes" if self.count > 1 else ""
+        noun = "worker node" if self.worker else "node"
+        nodes = inflect(self.count, f"a {noun}", f"{self.count} {noun}s")
+        if pool_phrase:
+            return f"add a {pool_phrase}{pool_size}{zone_clause}{with_needs}"
+        if is_resized and not self.untainted:
+            pools = wording.target_pools
+            old_pool = pools.describe_nodes(pools.all_pools.by_node[self.like].nodes)
+            smaller = f"those of {old_pool}" if old_pool else self.like
+            return f"add {nodes} larger than {smaller}{zone_clause}{comma_with_needs}"
         if self.worker:
-            return f"add {nodes}{'' if self.room else f' ({machine_size(like.node)})'}{place}{more}"
+            size = "" if self.room else f" ({machine_size(like.node)})"
+            return f"add {nodes}{size}{zone_clause}{comma_with_needs}"
         if self.untainted:
-            return f"add a node pool{size} without taints{place}{more}"
+            return f"add a node pool{pool_size} without taints{zone_clause}{comma_with_needs}"
         model = self.like if len(sizes) > 1 else f"{self.like} ({machine_size(like.node)})"
-        return f"add {nodes} like {model}{place}, but with {join_all(needs)}"
+        return f"add {nodes} like {model}{zone_clause}, but with {join_all(needs)}"
 
     def _required_labels(self, wording: Wording) -> dict[str, str]:
-        """Return the copied labels that the pod's rules name, but for those that any node has."""
+        """Return the copied labels that the pod's rules name, except those that any node has."""
         copied = self._new_labels(wording.cluster.nodes[self.like].node)
-        keys = copied.keys() - dict(self.labels).keys()
-        return {
-            key: copied[key]
-            for key in required_label_keys(wording.pod, wording.cluster)
-            if key in keys and topology_word(key) not in ("node", "zone")
-            if not (key in OS_LABELS and copied[key] == "linux")
-        }
+        unchanged_keys = copied.keys() - dict(self.labels).keys()
+        labels = {}
+        for key in required_label_keys(wording.pod, wording.cluster):
+            if key not in unchanged_keys or topology_word(key) in ("node", "zone"):
+                continue
+            if not (key in OS_LABELS and copied[key] == "linux"):
+                labels[key] = copied[key]
+        return labels
 
     def _large_requests(self, wording: Wording, like: NodeView) -> dict[str, int]:
-        """Return the cpu and memory that a new node needs, if a usual node may lack them."""
-        asked = wording.cluster.view(wording.pod).requests
-        taken = self.empty_node(wording.cluster)
+        """Return the cpu and memory that a new node needs, if a usual node may lack them.
+
+        That is so if the pod asks for over half of `like`, or for more than a node it selects has.
+        """
+        requests = wording.cluster.view(wording.pod).requests
+        new_node = self.empty_node(wording.cluster)
         selected = [wording.cluster.nodes[name] for name in wording.target_pools.open_nodes]
         large = {}
-        for name in (CPU, MEMORY):
-            limits = (node.allocatable.get(name, 0) for node in selected)
-            if name in asked and asked[name] > min([like.allocatable.get(name, 0) // 2, *limits]):
-                needed = asked[name] + taken.requested.get(name, 0)
-                large[name] = needed + -needed % _ROUND_AMOUNTS[name]
+        for resource in (CPU, MEMORY):
+            if resource not in requests:
+                continue
+            sizes = (node.allocatable.get(resource, 0) for node in selected)
+            if requests[resource] > min([like.allocatable.get(resource, 0) // 2, *sizes]):
+                needed = requests[resource] + new_node.requested.get(resource, 0)
+                large[resource] = _round_up(resource, needed)
         return large
 
-    def _devices(self, wording: Wording, like: NodeView) -> dict[str, int]:
+    def _extended_requests(self, wording: Wording, like: NodeView) -> dict[str, int]:
         """Return the extended resources for which the pod relies on the copied node."""
         offered = {*like.allocatable, *resources_of_devices(like.name, wording.cluster.snapshot)}
-        asked = sorted(wording.cluster.view(wording.pod).requests.items())
+        requests = sorted(wording.cluster.view(wording.pod).requests.items())
         return {
-            name: amount for name, amount in asked if amount and "/" in name and name in offered
+            name: amount for name, amount in requests if amount and "/" in name and name in offered
         }
 
-    def _device_claims(self, wording: Wording) -> Iterator[str]:
+    def _describe_claimed_devices(self, wording: Wording) -> Iterator[str]:
+        """Yield a phrase if the pod has ResourceClaims, and the copied node publishes devices."""
         slices = wording.cluster.snapshot.all(RESOURCE_SLICE.if_loaded).values()
         if wording.pod.spec.resource_claims and any(s.spec.node_name == self.like for s in slices):
             yield f"devices like those of {self.like}"
@@ -384,19 +415,19 @@ class AddNode(Edit):
         yield from super().rows(wording)
         pool = wording.target_pools.all_pools.by_node[self.like]
         added = self.added_nodes(wording)
-        is_plain = pool.is_labelled and pool.maximum is None
+        is_fixed_size_pool = pool.is_labelled and pool.maximum is None
         if is_local(wording.cluster.nodes[self.like].node):
             yield Row(Label.NOTE, "the cluster's computer must have that much to spare")
         elif added.pool and pool.autoscaler == KARPENTER:
             note = "Karpenter manages that pool: change its NodePool, or add the nodes outside it"
             yield Row(Label.NOTE, note)
-        elif added.pool and is_plain and added.zone not in ("", *pool.zones):
+        elif added.pool and is_fixed_size_pool and added.zone not in ("", *pool.zones):
             note = "the pool has no node there yet, so it may need another subnet or node group"
             if had_node_in_zone_of_volume(self, wording):
                 note = "the pool has no node there now, but the pod's volume was made on one"
             yield Row(Label.NOTE, note)
-        if self.room and (wanted := dict(self.labels).get(INSTANCE_TYPE)):
-            yield Row(Label.UNSURE, f"a node of type {wanted} may have less than that")
+        if self.room and (instance_type := dict(self.labels).get(INSTANCE_TYPE)):
+            yield Row(Label.UNSURE, f"a node of type {instance_type} may have less than that")
         if self.count_at_once:
             yield Row(Label.NOTE, f"it takes {self.count_at_once} nodes if they join all at once")
 
@@ -404,7 +435,7 @@ class AddNode(Edit):
         return cluster.with_objects(_within_quotas(self.objects(self.names, cluster), cluster))
 
     def empty_node(self, cluster: ClusterView) -> NodeView:
-        """Return one of the new nodes with its first pods, without adding it to the cluster."""
+        """Return a new node with only its DaemonSet and static pods. `cluster` is not changed."""
         node, *others = self.objects([self.name], cluster)
         assert isinstance(node, Node)
         return NodeView(node, tuple(cluster.view(pod) for pod in others if isinstance(pod, Pod)))
@@ -414,8 +445,8 @@ class AddNode(Edit):
         like = cluster.nodes[self.like]
         per_node = per_node_labels(like.node, cluster.snapshot)
         if self.worker:  # it runs no copy of the control plane's static pods
-            owned = ((pod, pod.pod.metadata.controller) for pod in like.pods)
-            like = NodeView(like.node, tuple(p for p, by in owned if by and by.kind != "Node"))
+            other_pods = (view for view in like.pods if not _is_static(view.pod))
+            like = NodeView(like.node, tuple(other_pods))
         for name in names:
             node = clone_node(like.node, name, per_node)
             taints = () if self.untainted else node.spec.taints
@@ -432,41 +463,55 @@ class AddNode(Edit):
             yield from drivers_objects(name, self.like, cluster.snapshot)
 
     def _new_labels(self, copy: Node) -> dict[str, str]:
+        """Return the labels of a new node, from those of a plain copy."""
         dropped = set(CONTROL_PLANE if self.worker else ())
         if self.untainted:  # a pool's taints are on all of its nodes, so this is another pool
             dropped |= {*GROUP_LABELS, *(taint.key for taint in copy.spec.taints)}
         labels = {key: value for key, value in copy.labels.items() if key not in dropped}
         for key, value in self.labels:
             if is_zone_label(key) and key in labels:  # storage drivers repeat the zone
-                same = [k for k, v in labels.items() if is_zone_label(k) and v == labels[key]]
-                labels |= dict.fromkeys(same, value)
+                old_zone = labels[key]
+                zone_keys = [k for k, v in labels.items() if is_zone_label(k) and v == old_zone]
+                labels |= dict.fromkeys(zone_keys, value)
             labels[key] = value
         return labels
 
 
 def _within_quotas(objects: Iterable[Object], cluster: ClusterView) -> Iterator[Object]:
-    """Leave out the DaemonSets' pods that a ResourceQuota refuses."""
+    """Yield the objects of new nodes, without the DaemonSet pods that a ResourceQuota refuses."""
     quotas = cluster.snapshot.all(ResourceQuota).values()
-    used: dict[str, list[PodView]] = {}
+    counted_pods: dict[str, list[PodView]] = {}
     for item in objects:
         if isinstance(item, Pod) and any(quota.namespace == item.namespace for quota in quotas):
-            if item.namespace not in used:
+            if item.namespace not in counted_pods:
                 pods = pods_in_namespace(cluster.snapshot, item.namespace)
-                used[item.namespace] = [cluster.view(pod) for pod in pods if not pod.terminal]
+                counted_pods[item.namespace] = [cluster.view(p) for p in pods if not p.terminal]
+            counted = counted_pods[item.namespace]
             view = cluster.view(item)
-            owner = item.metadata.controller
-            is_static = owner is None or owner.kind == Node.kind_name
-            if not is_static and any(quota_refusals(view, quotas, used[item.namespace])):
+            # The kubelet runs a static pod even if the API server refuses its mirror pod.
+            if not _is_static(item) and any(quota_refusals(view, quotas, counted)):
                 continue
-            used[item.namespace].append(view)
+            counted.append(view)
         yield item
 
 
-def _by_zone(parts: Sequence[AddedNodes]) -> Counter[str]:
+def _is_static(pod: Pod) -> bool:
+    """Return whether a pod is taken to be a static pod: it has no controller, or a Node."""
+    owner = pod.metadata.controller
+    return owner is None or owner.kind == Node.kind_name
+
+
+def _round_up(resource: str, amount: int) -> int:
+    step = _ROUND_AMOUNTS.get(resource, 1)
+    return amount + -amount % step
+
+
+def _count_by_zone(parts: Sequence[AddedNodes]) -> Counter[str]:
+    """Count the new nodes by zone. The key "" has those that may be in any zone."""
     return Counter(part.zone for part in parts for _ in range(part.count))
 
 
-def _take_machine(labels: dict[str, str]) -> tuple[str, list[str]]:
+def _pop_machine_labels(labels: dict[str, str]) -> tuple[str, list[str]]:
     """Move the OS, node pool and hardware labels out of `labels`, and return them in words.
 
     An example is ("Linux node pool", ["arm64 processors"]). Both are empty without such labels.
@@ -475,17 +520,27 @@ def _take_machine(labels: dict[str, str]) -> tuple[str, list[str]]:
     names = [f"named {labels.pop(key)}" for key in POOL_LABELS if key in labels]
     traits = [text.format(labels.pop(key)) for key, text in MACHINE_LABELS.items() if key in labels]
     pool = " ".join([*systems[:1], "node pool", *names[:1]])
-    return pool if systems or names or traits else "", list(dict.fromkeys(traits))
+    if not (systems or names or traits):
+        return "", []
+    return pool, list(dict.fromkeys(traits))
 
 
-def _amount(resource: str, value: int) -> str:
+def _describe_least_size(sizes: Mapping[str, int]) -> str:
+    """Return a phrase such as "at least 4 cpu and 2 GPUs allocatable"."""
+    amounts = join_all([_format_amount(resource, amount) for resource, amount in sizes.items()])
+    # The kubelet reserves some cpu, memory and storage, so the machine must be larger than that.
+    suffix = " allocatable" if sizes.keys() & _ROUND_AMOUNTS.keys() else ""
+    return f"at least {amounts}{suffix}"
+
+
+def _format_amount(resource: str, value: int) -> str:
     """Return an amount with its resource, such as "4 cpu" or "2 GPUs"."""
     if resource.endswith("/gpu"):
         return format_count(value, "GPU")
     return f"{format_exact(resource, value)} {resource}"
 
 
-def _in_zone(zone: str) -> str:
+def _zone_clause(zone: str) -> str:
     if zone.startswith(NEW_DOMAIN):
         return " in a new zone"
     return f" in zone {zone}" if zone else ""
@@ -502,10 +557,12 @@ def required_label_keys(pod: Pod, cluster: ClusterView) -> Iterator[str]:
     selectors = [pod.spec.required_nodes]
     yield from spec.node_selector
     yield from (rule.topology_key for rule in spec.topology_spread_constraints if is_hard(rule))
-    sides = (spec.affinity.pod_affinity, spec.affinity.pod_anti_affinity) if spec.affinity else ()
-    yield from (term.topology_key for side in sides if side for term in side.required)
+    if spec.affinity:
+        for pod_affinity in (spec.affinity.pod_affinity, spec.affinity.pod_anti_affinity):
+            if pod_affinity:
+                yield from (term.topology_key for term in pod_affinity.required)
     for _, volume in bound_volumes(pod, cluster.snapshot):
-        yield from volume.metadata.labels
+        yield from volume.metadata.labels  # older volumes have their zone only as a label
         if volume.spec.node_affinity:
             selectors.append(volume.spec.node_affinity.required)
     for selector in filter(None, selectors):
@@ -513,54 +570,14 @@ def required_label_keys(pod: Pod, cluster: ClusterView) -> Iterator[str]:
             yield from (requirement.key for requirement in term.match_expressions)
 
 
-# The edit for a pod that selects its pool by name, and needs a new pool.
-
-
-class AcceptNewPool(PodEdit):
-    """An edit that lets the rules which name a pool accept a new one."""
-
-    code: ClassVar[str] = "accept-new-pool"
-    usual_kind: ClassVar[RemedyKind] = RemedyKind.CORRECT_VALUE
-    needs_diff: ClassVar[bool] = True
-    key: str
-    name: str
-    keeps_old: bool
-    """Whether the old pool must stay allowed. A nodeSelector then becomes a node affinity."""
-
-    @property
-    def message(self) -> str:
-        return f"accept the nodes with {self.key}={self.name}"
-
-    def describe(self, wording: Wording) -> str:
-        return f"let {wording.workload} also select the nodes with {self.key}={self.name}"
-
-    def apply_to_pod(self, pod: Pod) -> Pod:
-        selector = dict(pod.spec.node_selector)
-        affinity = pod.spec.affinity
-        if self.key in selector and self.keeps_old:
-            rule = NodeSelectorRequirement(self.key, IN, (selector.pop(self.key),))
-            affinity = _with_rule(affinity or Affinity(), rule)
-        elif self.key in selector:
-            selector[self.key] = self.name
-        affinity = affinity and affinity.with_accepted_value(self.key, self.name)
-        return pod.with_spec(node_selector=selector, affinity=affinity)
-
-
-def _with_rule(affinity: Affinity, rule: NodeSelectorRequirement) -> Affinity:
-    nodes = affinity.node_affinity or NodeAffinity()
-    terms = nodes.required.node_selector_terms if nodes.required else (NodeSelectorTerm(),)
-    terms = tuple(replace(t, match_expressions=(*t.match_expressions, rule)) for t in terms)
-    return replace(affinity, node_affinity=replace(nodes, required=NodeSelector(terms)))
-
-
 def had_node_in_zone_of_volume(edit: AddNode, wording: Wording) -> bool:
     """Return whether the pod's volume shows that its pool has had a node in the edit's zone.
 
     A pod that selects its pool by name got its volume where a node of that pool was.
     """
-    like = wording.cluster.nodes[edit.like].labels
+    copied = wording.cluster.nodes[edit.like].labels
     selector = wording.pod.spec.node_selector
-    selects_pool = any(key in like and selector.get(key) == like[key] for key in POOL_LABELS)
+    selects_pool = any(key in copied and selector.get(key) == copied[key] for key in POOL_LABELS)
     volumes = [volume for _, volume in bound_volumes(wording.pod, wording.cluster.snapshot)]
     labels = edit.empty_node(wording.cluster).labels
     affinities = filter(None, map(volume_node_affinity, volumes))

@@ -1,4 +1,11 @@
-"""The edits that let pods with an anti-affinity share a node or a zone."""
+"""Edits that loosen a required pod anti-affinity, so that pods may share a node or a zone.
+
+A typical case is a Deployment with four replicas that must not share a node, in a cluster of three
+nodes.
+
+An edit is one change within a fix (see `edit.py`). Its `apply...` methods make it in a simulation,
+`message` and `describe` put it in words, and `step` gives the user the command for it.
+"""
 
 from typing import ClassVar, Self
 
@@ -22,11 +29,16 @@ class PreferAntiAffinity(AffinityEdit):
 
     @classmethod
     def for_all(cls, template: PodTemplate) -> tuple[Self, ...]:
-        """Return the edits for the terms that keep the template's own pods apart."""
-        apart = template.spec.affinity and template.spec.affinity.pod_anti_affinity
-        terms = apart.required if apart else ()
-        own = (t for t in terms if may_match(t.label_selector, template.metadata.labels))
-        return tuple(map(cls, dict.fromkeys(term.topology_key for term in own)))
+        """Return one edit for each topology key by which the template's own pods are kept apart."""
+        anti_affinity = template.spec.affinity and template.spec.affinity.pod_anti_affinity
+        if not anti_affinity:
+            return ()
+        topology_keys = (
+            term.topology_key
+            for term in anti_affinity.required
+            if may_match(term.label_selector, template.metadata.labels)
+        )
+        return tuple(map(cls, dict.fromkeys(topology_keys)))
 
     @property
     def rule(self) -> tuple[str, ...]:
@@ -44,18 +56,23 @@ class PreferAntiAffinity(AffinityEdit):
         return f"replicas may share a {topology_word(self.topology_key)}, and fail together"
 
     def loosen(self, affinity: Affinity) -> Affinity:
-        if (apart := affinity.pod_anti_affinity) is None:
+        if (anti_affinity := affinity.pod_anti_affinity) is None:
             return affinity
-        moved = [term for term in apart.required if term.topology_key == self.topology_key]
-        required = tuple(term for term in apart.required if term not in moved)
-        preferred = *apart.preferred, *(WeightedPodAffinityTerm(100, term) for term in moved)
+        moved = [term for term in anti_affinity.required if term.topology_key == self.topology_key]
+        required = tuple(term for term in anti_affinity.required if term not in moved)
+        # 100 is the highest weight that the API allows.
+        preferred = (
+            *anti_affinity.preferred,
+            *(WeightedPodAffinityTerm(100, term) for term in moved),
+        )
         return replace(
-            affinity, pod_anti_affinity=replace(apart, required=required, preferred=preferred)
+            affinity,
+            pod_anti_affinity=replace(anti_affinity, required=required, preferred=preferred),
         )
 
 
 class NarrowAntiAffinity(AffinityEdit):
-    """An edit that takes another workload out of a required anti-affinity."""
+    """An edit that narrows a required anti-affinity, so that it stops matching another workload."""
 
     code: ClassVar[str] = "narrow-anti-affinity"
     usual_kind: ClassVar[RemedyKind] = RemedyKind.CORRECT_VALUE
@@ -63,20 +80,21 @@ class NarrowAntiAffinity(AffinityEdit):
     proviso: ClassVar[str] = "if they may run side by side"
 
     workload: str
+    """The other workload, as the message names it."""
     labels: tuple[tuple[str, str], ...]
-    """The labels of its pods."""
+    """The labels of the other workload's pods."""
     key: str
-    """The one of them that tells its pods from those that have the rule."""
+    """The key of a label in `labels` that tells those pods from the pods with the anti-affinity."""
 
     @property
     def message(self) -> str:
         return f"narrow the selector of its anti-affinity to leave out {self.workload}"
 
     def loosen(self, affinity: Affinity) -> Affinity:
-        if (apart := affinity.pod_anti_affinity) is None:
+        if (anti_affinity := affinity.pod_anti_affinity) is None:
             return affinity
-        required = tuple(map(self._narrow, apart.required))
-        return replace(affinity, pod_anti_affinity=replace(apart, required=required))
+        required = tuple(map(self._narrow, anti_affinity.required))
+        return replace(affinity, pod_anti_affinity=replace(anti_affinity, required=required))
 
     def _narrow(self, term: PodAffinityTerm) -> PodAffinityTerm:
         selector = term.label_selector

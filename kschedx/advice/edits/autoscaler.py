@@ -1,4 +1,11 @@
-"""Edits that let the autoscaler add a node."""
+"""Edits that let an autoscaler add a node for a Pending pod.
+
+For Karpenter, they raise the limits of a NodePool or widen its requirements. For Cluster
+Autoscaler, they raise the maximum of a node group or add a group.
+
+An edit is one change within a fix (see `edit.py`). Its `apply...` methods make it in a simulation,
+`message` and `describe` put it in words, and `step` gives the user the command for it.
+"""
 
 from collections.abc import Callable, Iterable, Iterator
 from typing import ClassVar, Final, Self
@@ -65,6 +72,7 @@ class NodePoolEdit(AutoscalerEdit):
         return Step(self.code, self.message, ObjectIdentity.of(before), patch, self.command(patch))
 
     def command(self, patch: tuple[Operation, ...]) -> str:
+        """Return the kubectl command that makes the edit, whose JSON patch is `patch`."""
         raise NotImplementedError
 
 
@@ -79,23 +87,34 @@ class RaiseNodePoolLimit(NodePoolEdit):
     """The present limits."""
 
     def milder(self) -> list[Self]:
-        (name, value), *others = self.limits
-        if others or name not in (old := dict(self.before)):
+        (resource, new_limit), *other_limits = self.limits
+        old_limits = dict(self.before)
+        if other_limits or resource not in old_limits:
             return []
         amounts = round_amounts(
-            name, scheduler_amount(name, old[name]), scheduler_amount(name, value)
+            resource,
+            scheduler_amount(resource, old_limits[resource]),
+            scheduler_amount(resource, new_limit),
         )
-        return [replace(self, limits=((name, format_exact(name, each)),)) for each in amounts]
+        return [
+            replace(self, limits=((resource, format_exact(resource, amount)),))
+            for amount in amounts
+        ]
 
     @property
     def change(self) -> str:
         return f"raise {join_names([f'limits.{name} to {value}' for name, value in self.limits])}"
 
     def describe(self, wording: Wording) -> str:
-        now = wording.cluster.snapshot.all(NodePool)[self.node_pool].spec.limits
-        (name, value), *others = self.limits
-        more = "".join(f", and limits.{key} from {now[key]} to {new}" for key, new in others)
-        return f"raise limits.{name} of NodePool {self.node_pool} from {now[name]} to {value}{more}"
+        old_limits = wording.cluster.snapshot.all(NodePool)[self.node_pool].spec.limits
+        (resource, new_limit), *other_limits = self.limits
+        text = (
+            f"raise limits.{resource} of NodePool {self.node_pool} "
+            f"from {old_limits[resource]} to {new_limit}"
+        )
+        for resource, new_limit in other_limits:
+            text += f", and limits.{resource} from {old_limits[resource]} to {new_limit}"
+        return text
 
     def apply_to_node_pool(self, node_pool: NodePool) -> NodePool:
         return node_pool.with_limits({**node_pool.spec.limits, **dict(self.limits)})
@@ -110,6 +129,7 @@ class AllowValues(NodePoolEdit):
     code: ClassVar[str] = "widen-node-pool-requirement"
     usual_kind: ClassVar[RemedyKind] = RemedyKind.RAISE_LIMIT
     more: MoreValues
+    """The requirement to change, and the values that it gains."""
 
     @property
     def change(self) -> str:
@@ -117,11 +137,12 @@ class AllowValues(NodePoolEdit):
 
     def apply_to_node_pool(self, node_pool: NodePool) -> NodePool:
         requirements = list(node_pool.requirements)
-        place = self.more.place
-        requirements[place] = replace(requirements[place], values=self.more.values)
+        index = self.more.place
+        requirements[index] = replace(requirements[index], values=self.more.values)
         return node_pool.with_requirements(*requirements)
 
     def command(self, patch: tuple[Operation, ...]) -> str:
+        # The test makes the patch fail if the requirement is no longer at that index.
         path = f"/spec/template/spec/requirements/{self.more.place}/key"
         body = compact_json([{"op": "test", "path": path, "value": self.more.label}, *patch])
         return kubectl("patch", _NODE_POOL, self.node_pool, "--type=json", "-p", body)
@@ -138,7 +159,8 @@ class AllowCapacityType(AllowValues):
         return f"allow {join_names(self.more.added)} machines"
 
 
-# Edits of the node groups that Cluster Autoscaler manages. They change its status too.
+# Edits of the node groups that Cluster Autoscaler manages. kschedx knows those groups from the
+# autoscaler's status ConfigMap, so a simulation makes these edits in that ConfigMap.
 
 Statuses = Iterable[NodeGroupStatus]
 
@@ -169,13 +191,13 @@ class RaiseGroupMaximum(NodeGroupEdit):
     """Whether the maximum is for all `parts` together, and not for each."""
 
     @property
-    def _amount(self) -> str:
-        each = " per zone" if self.parts[1:] and not self.is_total else ""
-        return f"{format_count(self.after, 'node')}{each}"
+    def _new_maximum_in_words(self) -> str:
+        per_zone = " per zone" if len(self.parts) > 1 and not self.is_total else ""
+        return f"{format_count(self.after, 'node')}{per_zone}"
 
     @property
     def change(self) -> str:
-        return f"raise the maximum to {self._amount}"
+        return f"raise the maximum to {self._new_maximum_in_words}"
 
     @property
     def message(self) -> str:
@@ -183,38 +205,44 @@ class RaiseGroupMaximum(NodeGroupEdit):
 
     def describe(self, wording: Wording) -> str:
         noun = "pool" if self.is_pool else "node group"
-        return f"raise the maximum of {noun} {self.group} from {self.before} to {self._amount}"
+        maximum = self._new_maximum_in_words
+        return f"raise the maximum of {noun} {self.group} from {self.before} to {maximum}"
 
-    def _pool(self, cluster: ClusterView) -> CloudPool | None:
+    def _cloud_pool(self, cluster: ClusterView) -> CloudPool | None:
+        """Return the pool as its cloud's command line knows it; None if no command will do."""
         pool = CloudPool.of(self.like, cluster, self.parts[0].name, has_total=self.is_total)
-        zones = pools_of(cluster).by_node[self.like].groups
-        is_one_zone = pool and pool.kind is GKE and len(zones) > len(self.parts)
-        return None if is_one_zone else pool  # gcloud would give the others that maximum too
+        all_groups = pools_of(cluster).by_node[self.like].groups
+        if pool and pool.kind is GKE and len(all_groups) > len(self.parts):
+            return None  # gcloud would give the pool's other zones that maximum too
+        return pool
 
     def rows(self, wording: Wording) -> Iterator[Row]:
         yield from super().rows(wording)
-        pool = self._pool(wording.cluster)
+        pool = self._cloud_pool(wording.cluster)
         sizes = {target_of([part]) for part in self.parts}
-        if pool and pool.kind is GKE and len(sizes) == 1:  # the status is the same with a total
+        # If all zones have the same size, the status does not show whether GKE's limit is for
+        # each zone or for all of them together.
+        if pool and pool.kind is GKE and len(sizes) == 1:
             total = f"--total-max-nodes {self.after * len(self.parts)}"
             yield Row(Label.NOTE, f"if the pool has a total limit, set {total} instead")
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         step = Step(self.code, self.message)
-        if (pool := self._pool(cluster)) is None:
+        if (pool := self._cloud_pool(cluster)) is None:
+            # There is no command, so say how to check that a change by hand has worked.
             look_for = f"maxSize {self.after} for {self.parts[0].name}"
             return replace(step, confirm=status_command(cluster), look_for=look_for)
         limits = {"minimum": self.parts[0].health.min_size, "maximum": self.after}
         return pool.fill(step, (pool.kind.maximum,), limits)
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
-        def raised(group: NodeGroupStatus) -> NodeGroupStatus:
-            health = replace(
-                group.health, max_size=group.health.max_size + self.after - self.before
-            )
-            return replace(group, health=health) if group in self.parts else group
+        def with_higher_maximum(group: NodeGroupStatus) -> NodeGroupStatus:
+            if group not in self.parts:
+                return group
+            maximum = group.health.max_size + self.after - self.before
+            return replace(group, health=replace(group.health, max_size=maximum))
 
-        return _with_statuses(cluster, lambda groups: map(raised, groups))
+        return _with_statuses(cluster, lambda groups: map(with_higher_maximum, groups))
 
 
 class AddNodeGroup(NodeGroupEdit):
@@ -223,6 +251,7 @@ class AddNodeGroup(NodeGroupEdit):
     code: ClassVar[str] = "add-node-group"
     usual_kind: ClassVar[RemedyKind] = RemedyKind.NEW_POOL
     node: AddNode
+    """The edit that describes one node of the new group."""
 
     @property
     def change(self) -> str:
@@ -241,27 +270,37 @@ class AddNodeGroup(NodeGroupEdit):
         return Step(self.code, self.message, confirm=status_command(cluster), look_for=look_for)
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
-        name = PROPOSED_GROUP + self.node.name.replace(
-            "-", ":"
-        )  # no pool's name may be found in it
+        # The hyphens are replaced, so that no existing pool's name is found in the group's name.
+        name = PROPOSED_GROUP + self.node.name.replace("-", ":")
         status = NodeGroupStatus(name, GroupHealth("Healthy", max_size=self.after))
         node = self.node.empty_node(cluster).node
+        # The template of a new group has the name of the node that it is modelled on.
         node = replace(node, metadata=replace(node.metadata, name=self.node.like))
         return _with_statuses(cluster, lambda groups: (*groups, status), template_entry(name, node))
 
 
 def status_command(cluster: ClusterView) -> str:
     """Return the command that shows what Cluster Autoscaler knows of its node groups."""
-    item = status_map(cluster.snapshot)
+    config_map = status_map(cluster.snapshot)
     return kubectl(
-        "describe", "configmap", STATUS_MAP, "-n", item.namespace if item else "kube-system"
+        "describe",
+        "configmap",
+        STATUS_MAP,
+        "-n",
+        config_map.namespace if config_map else "kube-system",
     )
 
 
 def _with_statuses(
-    cluster: ClusterView, change: Callable[[Statuses], Statuses], more: StringMap | None = None
+    cluster: ClusterView,
+    change: Callable[[Statuses], Statuses],
+    extra_data: StringMap | None = None,
 ) -> ClusterView:
-    item = status_map(cluster.snapshot)
-    assert item is not None
-    data = with_node_groups(item.data, change) | (more or {})
-    return cluster.with_objects([replace(item, data=data)])
+    """Return the cluster with `change` applied to the node groups in the autoscaler's status.
+
+    `extra_data` has further entries for the data of that ConfigMap.
+    """
+    config_map = status_map(cluster.snapshot)
+    assert config_map is not None
+    data = with_node_groups(config_map.data, change) | (extra_data or {})
+    return cluster.with_objects([replace(config_map, data=data)])

@@ -1,4 +1,11 @@
-"""Edits with which a workload keeps its pods through a change."""
+"""Edits that keep a workload from losing replicas through a change that the user plans.
+
+For example, applying a manifest with `replicas: 2` scales down a Deployment that its autoscaler has
+grown to 10.
+
+An edit is one change within a fix (see `edit.py`). Its `apply...` methods make it in a simulation,
+`message` and `describe` put it in words, and `step` gives the user the command for it.
+"""
 
 from collections.abc import Iterator
 from typing import ClassVar, cast
@@ -42,7 +49,7 @@ class SetScalerLimits(Edit):
         )
 
     def describe(self, wording: Wording) -> str:
-        target, fields = self._change(wording.cluster)
+        target, fields = self._target_and_fields(wording.cluster)
         settings = [f"{path.rpartition('.')[2]} {value}" for path, value in fields.items()]
         return f"set {join_all(settings)} in {target.kind} {target.name}"
 
@@ -52,39 +59,48 @@ class SetScalerLimits(Edit):
         return cluster.with_objects([replace(item, spec=spec)])
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
-        target, fields = self._change(cluster)
+        target, fields = self._target_and_fields(cluster)
         patch: list[Operation] = [
             {"op": "add", "path": f"/{path.replace('.', '/')}", "value": value}
             for path, value in fields.items()
         ]
         return self.patch_step(target, tuple(patch))
 
-    def _change(self, cluster: ClusterView) -> tuple[ObjectIdentity, dict[str, int]]:
-        """Return the object that has the limits, such as KEDA's, and the fields to change."""
-        item = cluster.snapshot.all(HorizontalPodAutoscaler)[self.scaler]
-        kind, name = scaler_behind(item)
+    def _target_and_fields(self, cluster: ClusterView) -> tuple[ObjectIdentity, dict[str, int]]:
+        """Return the object that has the limits, and the new value of each field that changes.
+
+        That object is the HPA, or what generates it, such as KEDA's ScaledObject. The fields are
+        given as dotted paths.
+        """
+        hpa = cluster.snapshot.all(HorizontalPodAutoscaler)[self.scaler]
+        scaler_kind, name = scaler_behind(hpa)
         limits = (
-            (kind.minimum, item.minimum, self.minimum),
-            (kind.maximum, item.maximum, self.maximum),
+            (scaler_kind.minimum, hpa.minimum, self.minimum),
+            (scaler_kind.maximum, hpa.maximum, self.maximum),
         )
-        return ObjectIdentity(kind.kind, item.namespace, name), {
-            path: new for path, old, new in limits if old != new
-        }
+        fields = {path: new for path, old, new in limits if old != new}
+        return ObjectIdentity(scaler_kind.kind, hpa.namespace, name), fields
 
 
 class KeepReplicas(Edit):
-    """An edit of a manifest with which an apply leaves the number of replicas as it is."""
+    """An edit of a manifest, so that applying it leaves the number of replicas as it is.
+
+    Just removing `replicas` is not enough: if the last apply has set that field, the next one
+    resets it to 1. So the field is first taken out of the record of the last apply.
+    """
 
     code: ClassVar[str] = "keep-replicas"
     usual_kind: ClassVar[RemedyKind] = RemedyKind.CORRECT_VALUE
     cost: ClassVar[Cost] = Cost.REPAIRED
 
     owner: Owner
+    """The workload whose manifest is edited."""
     stated: int | None
-    """None if the manifest has lost the field, which makes an apply reset it."""
+    """The replicas in the new manifest; None if it no longer has that field."""
     replicas: int
+    """The number of replicas that the workload has now, and is to keep."""
     is_autoscaled: bool = True
-    """If so, the field leaves the manifest. Otherwise it gets the number of today."""
+    """Whether the field is removed from the manifest. Otherwise, it is set to `replicas`."""
 
     @property
     def message(self) -> str:
@@ -99,7 +115,7 @@ class KeepReplicas(Edit):
         removed = () if self.stated is None else (f"- replicas: {self.stated}",)
         if removed or added:
             yield Diff(str(self.owner), "spec", (*removed, *added)).row
-        if (owners := self._owners(wording.cluster)) is None:
+        if (owners := self._field_owners_if_reset(wording.cluster)) is None:
             return
         if owners.server_side:
             note = "first let another field manager own replicas, or the apply resets them to 1"
@@ -110,12 +126,12 @@ class KeepReplicas(Edit):
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         """Take the field out of the last applied manifest, so that no apply removes it."""
         step = super().step(pod, cluster)
-        owners = self._owners(cluster)
-        change: Operation = {"op": "add", "path": "/spec/replicas", "value": self.replicas}
+        owners = self._field_owners_if_reset(cluster)
         if not self.is_autoscaled:
+            change: Operation = {"op": "add", "path": "/spec/replicas", "value": self.replicas}
             return replace(step, target=ObjectIdentity(*self.owner), patch=(change,))
         if owners is None or owners.server_side:
-            return step
+            return step  # a server-side apply has no last applied manifest to edit
         name = f"{self.owner.kind.lower()}/{self.owner.name}", "-n", self.owner.namespace
         patch = "--type=merge", "-p", compact_json({"spec": {"replicas": None}})
         commands = (
@@ -125,12 +141,16 @@ class KeepReplicas(Edit):
         )
         return replace(step, command=join_commands(commands, " | "))
 
-    def _owners(self, cluster: ClusterView) -> FieldOwners | None:
-        """Return who owns the fields of the workload, if the apply may remove its replicas."""
+    def _field_owners_if_reset(self, cluster: ClusterView) -> FieldOwners | None:
+        """Return the workload's field owners, if an apply without `replicas` may reset that field.
+
+        Return None if the field stays in the manifest, or if the last apply did not set it.
+        """
         if not self.is_autoscaled:
             return None
         stored = find_object(ObjectIdentity(*self.owner), cluster.snapshot)
         owners = field_owners(stored, cluster.snapshot) if stored else FieldOwners()
+        # `own` has the fields that the last apply set, and is None if they are not known.
         return owners if owners.own is None or "f:replicas" in owners.own else None
 
     def for_workload(self, item: Workload, stored: Workload | None) -> Edit | None:

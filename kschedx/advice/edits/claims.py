@@ -1,4 +1,11 @@
-"""Edits of PersistentVolumeClaims."""
+"""Edits that get a pod a volume: they create, recreate or correct its PersistentVolumeClaims.
+
+Most of a claim's spec is immutable, so changing it means deleting the claim, which can lose data.
+Edits that would lose data have no command, but a `warning` against making them.
+
+An edit is one change within a fix (see `edit.py`). Its `apply...` methods make it in a simulation,
+`message` and `describe` put it in words, and `step` gives the user the command for it.
+"""
 
 from collections.abc import Iterator
 from typing import ClassVar, Final, Self
@@ -97,49 +104,63 @@ class MovePodsWithoutClaims(DeletePods):
         return DeletePods.apply_to_cluster(self, with_empty_claims(self.claims, cluster))
 
 
-def _binding_late(name: str, cluster: ClusterView) -> list[StorageClass]:
-    """Return the class with WaitForFirstConsumer, which a replay needs; nothing if it has that."""
-    found = cluster.snapshot.get(StorageClass, name)
-    if found is None or found.volume_binding_mode == WAIT_FOR_FIRST_CONSUMER:
+def _late_binding_version(name: str, cluster: ClusterView) -> list[StorageClass]:
+    """Return a list with a version of the StorageClass that has WaitForFirstConsumer.
+
+    The list is empty if the class has that mode already, or does not exist. A simulation needs
+    that mode, because the scheduler rejects a pod with an unbound claim that binds immediately.
+    """
+    storage_class = cluster.snapshot.get(StorageClass, name)
+    if storage_class is None or storage_class.volume_binding_mode == WAIT_FOR_FIRST_CONSUMER:
         return []
-    return [replace(found, volume_binding_mode=WAIT_FOR_FIRST_CONSUMER)]
+    return [replace(storage_class, volume_binding_mode=WAIT_FOR_FIRST_CONSUMER)]
 
 
-def _class_patch(place: int, name: str) -> tuple[Operation, ...]:
-    path = f"{CLAIM_TEMPLATES}/{place}/spec/storageClassName"
+def _class_patch(index: int, name: str) -> tuple[Operation, ...]:
+    """Return the patch that gives the workload's claim template at `index` this StorageClass."""
+    path = f"{CLAIM_TEMPLATES}/{index}/spec/storageClassName"
     return ({"op": "add", "path": path, "value": name},)
 
 
 class _ClaimTemplate(Record):
+    """One of the volumeClaimTemplates of a workload."""
+
     owner: Workload
-    place: int
+    index: int
 
     @property
     def claim(self) -> PersistentVolumeClaimTemplate:
-        return self.owner.claim_templates[self.place]
+        return self.owner.claim_templates[self.index]
 
     def with_class(self, name: str, step: Step) -> Step:
-        """Return a step that first gives the template this class. Its pods keep running."""
+        """Return the step with a first command that gives the template the StorageClass `name`."""
         if self.claim.spec.storage_class_name == name:
             return step
-        patch = _class_patch(self.place, name)
-        item = self.owner.kind.lower(), self.owner.name, "-n", self.owner.namespace
-        first = replace_command(item, patch, then=["replace", "--force", "--cascade=orphan"])
-        command = join_commands([first, step.command])
+        patch = _class_patch(self.index, name)
+        workload = self.owner.kind.lower(), self.owner.name, "-n", self.owner.namespace
+        # The templates are immutable, so the workload is recreated. Its orphaned pods keep running.
+        recreate = replace_command(workload, patch, then=["replace", "--force", "--cascade=orphan"])
+        command = join_commands([recreate, step.command])
         return replace(step, target=ObjectIdentity.of(self.owner), patch=patch, command=command)
 
 
 def _template_of(claim: str, pod: Pod, cluster: ClusterView) -> _ClaimTemplate | None:
     """Return the template from which the pod's workload creates the claim, if there is one."""
     owner = template_owner(pod, cluster.snapshot)
-    for place, template in enumerate(owner.claim_templates if owner is not None else ()):
-        if owner is not None and claim == f"{pod.namespace}/{template.metadata.name}-{pod.name}":
-            return _ClaimTemplate(owner, place)
+    if owner is None:
+        return None
+    for index, template in enumerate(owner.claim_templates):
+        if claim == f"{pod.namespace}/{template.metadata.name}-{pod.name}":
+            return _ClaimTemplate(owner, index)
     return None
 
 
 class RecreateClaim(Edit):
-    """An edit that recreates a claim whose volume is out of reach, with WaitForFirstConsumer."""
+    """An edit that recreates a claim whose volume is where the pod cannot run, as in another zone.
+
+    The new claim has WaitForFirstConsumer, so that its volume is created where the pod is
+    scheduled.
+    """
 
     code: ClassVar[str] = "recreate-claim"
     usual_kind: ClassVar[RemedyKind] = RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM
@@ -150,8 +171,9 @@ class RecreateClaim(Edit):
     lost: bool
     """Whether the volume is deleted with the claim, because its reclaim policy is Delete."""
     storage_class: str
-    """The class of the new claim. If it binds immediately, a copy of it is needed that does not."""
+    """The class of the new claim. If it binds immediately, a late-binding copy of it is used."""
     unused: bool = False
+    """Whether the volume was created empty while the pod was waiting, and so has no data."""
 
     @property
     def remedy(self) -> RemedyKind:
@@ -159,38 +181,36 @@ class RecreateClaim(Edit):
 
     @classmethod
     def of(cls, claim: PersistentVolumeClaim, pod: Pod, cluster: ClusterView) -> Self | None:
-        """Create the edit that recreates this claim, or return None if that cannot help.
-
-        A class without a provisioner makes no new volume. One that uses WaitForFirstConsumer has
-        made this one for a pod that has probably used it.
-        """
+        """Create the edit that recreates this claim, or return None if that cannot help."""
         classes = cluster.snapshot.all(StorageClass)
-        former = classes.get(storage_class_name(claim))
+        old_class = classes.get(storage_class_name(claim))
         volume = volume_of(key_of(claim), cluster.snapshot)
-        if former is None or volume is None or former.provisioner == NO_PROVISIONER:
+        # A class without a provisioner would make no new volume.
+        if old_class is None or volume is None or old_class.provisioner == NO_PROVISIONER:
             return None
-        late = sorted(
+        late_classes = sorted(
             item.name
             for item in classes.values()
-            if (item.provisioner, item.volume_binding_mode)
-            == (former.provisioner, WAIT_FOR_FIRST_CONSUMER)
+            if item.provisioner == old_class.provisioner
+            and item.volume_binding_mode == WAIT_FOR_FIRST_CONSUMER
         )
         unused = is_unused(claim, pod, cluster)
-        if former.name in late and not unused:
-            return None
+        binds_late = old_class.name in late_classes
+        if binds_late and not unused:
+            return None  # the volume was made for a scheduled pod, which has probably used it
         lost = volume.spec.persistent_volume_reclaim_policy == "Delete"
-        chosen = former.name if former.name in late or not late else late[0]
-        return cls(key_of(claim), volume.name, lost, chosen, unused)
+        new_class = old_class.name if binds_late or not late_classes else late_classes[0]
+        return cls(key_of(claim), volume.name, lost, new_class, unused)
 
     @property
     def message(self) -> str:
         return f"recreate claim {self.claim}"
 
     def describe(self, wording: Wording) -> str:
-        used = f"StorageClass {self.storage_class}"
-        if _binding_late(self.storage_class, wording.cluster):
-            used = f"a copy of {used} that has WaitForFirstConsumer"
-        return f"recreate claim {wording.name(self.claim)} with {used}"
+        class_phrase = f"StorageClass {self.storage_class}"
+        if _late_binding_version(self.storage_class, wording.cluster):
+            class_phrase = f"a copy of {class_phrase} that has WaitForFirstConsumer"
+        return f"recreate claim {wording.name(self.claim)} with {class_phrase}"
 
     def rows(self, wording: Wording) -> Iterator[Row]:
         proof = "its volume is newer than the pod, which has never had a node"
@@ -210,22 +230,23 @@ class RecreateClaim(Edit):
         claim = cluster.snapshot.all(PersistentVolumeClaim)[self.claim]
         new = recreate_unbound(claim, self.storage_class)
         cluster = cluster.without_objects(PersistentVolume, [self.volume] if self.lost else [])
-        return cluster.with_objects([*_binding_late(self.storage_class, cluster), new])
+        return cluster.with_objects([*_late_binding_version(self.storage_class, cluster), new])
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
+        # No printed command may delete data, and another pod may have written to a shared claim.
         if not (self.unused and is_own_claim(self.claim, pod)):
             return Step(self.code, self.message)
-        name = self.storage_class
-        create = ""
-        if _binding_late(name, cluster):
-            name = f"{name}-late"
-            late = {"volumeBindingMode": WAIT_FOR_FIRST_CONSUMER}
-            create = copy_class_command(self.storage_class, name, late)
-        step = Step(self.code, self.message, prerequisite=create, checked_pod=pod.key)
+        class_name = self.storage_class
+        create_class = ""
+        if _late_binding_version(class_name, cluster):
+            class_name = f"{class_name}-late"
+            late_binding = {"volumeBindingMode": WAIT_FOR_FIRST_CONSUMER}
+            create_class = copy_class_command(self.storage_class, class_name, late_binding)
+        step = Step(self.code, self.message, prerequisite=create_class, checked_pod=pod.key)
         if (template := _template_of(self.claim, pod, cluster)) is not None:
             command = renew_claim_command(self.claim, template.claim.metadata.name, pod)
-            return template.with_class(name, replace(step, command=command))
-        command = recreate_claim_command(self.claim, {"storageClassName": name}, pod)
+            return template.with_class(class_name, replace(step, command=command))
+        command = recreate_claim_command(self.claim, {"storageClassName": class_name}, pod)
         return replace(step, command=command)
 
 
@@ -240,7 +261,7 @@ class LabelVolume(Edit):
     """The claim, as "namespace/name"."""
     volume: str
     labels: tuple[str, ...]
-    """The labels that it lacks or has misspelt, as "key=value"."""
+    """The labels that the volume lacks or has misspelt, as "key=value"."""
 
     @property
     def message(self) -> str:
@@ -256,19 +277,20 @@ class LabelVolume(Edit):
         return cluster.with_objects(bound_to_each_other(claim, volume))
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
-        has = cluster.snapshot.all(PersistentVolume)[self.volume].labels
-        is_changed = any(label.partition("=")[0] in has for label in self.labels)
+        old_labels = cluster.snapshot.all(PersistentVolume)[self.volume].labels
+        is_changed = any(label.partition("=")[0] in old_labels for label in self.labels)
         overwrite = ["--overwrite"] if is_changed else []
         command = kubectl("label", "pv", self.volume, *self.labels, *overwrite)
         return Step(self.code, self.message, command=command)
 
 
 class CorrectSelector(LabelVolume):
-    """An edit that recreates an unbound claim, with the volume's label for a misspelt one."""
+    """An edit that recreates an unbound claim, to correct a misspelt label in its selector."""
 
     code: ClassVar[str] = "correct-selector"
     usual_kind: ClassVar[RemedyKind] = RemedyKind.CORRECT_VALUE
     wrong_key: str
+    """The key of the label that is replaced with the volume's label, `labels[0]`."""
 
     @property
     def message(self) -> str:
@@ -287,6 +309,25 @@ class CorrectSelector(LabelVolume):
         return Step(self.code, self.message, command=recreate_claim_command(self.claim, spec))
 
 
+def _without_ordinal(key: str) -> str:
+    """Return "shop/data-web-" for the claim "shop/data-web-0"."""
+    return key.rstrip("0123456789")
+
+
+def _claims_of_other_replicas(
+    key: str, claim: PersistentVolumeClaim, cluster: ClusterView
+) -> tuple[str, ...]:
+    """Return the keys of the claims with the same spec whose names differ only in their ordinal."""
+    stem = _without_ordinal(key)
+    if stem == key:
+        return ()
+    return tuple(
+        other_key
+        for other_key, other in sorted(cluster.snapshot.all(PersistentVolumeClaim).items())
+        if other_key != key and _without_ordinal(other_key) == stem and other.spec == claim.spec
+    )
+
+
 class ProvideClaim(KeyedEdit):
     """An edit that creates a missing claim, or gives an unbound claim a usable StorageClass."""
 
@@ -299,11 +340,12 @@ class ProvideClaim(KeyedEdit):
     former: str | None
     """The claim's current StorageClass, which is immutable.
 
-    Empty if the claim does not set a class, and None if the claim does not exist.
+    It is empty if the claim does not set a class, two quotation marks if the claim sets an empty
+    name, and None if the claim does not exist.
     """
 
     others: tuple[str, ...] = ()
-    """The claims of its other replicas that wait for the same class."""
+    """The claims of the workload's other replicas, which get the same edit."""
     volume: str = ""
     """The existing volume for whose sake the class is chosen; empty if one is provisioned."""
     is_former_wrong: bool = False
@@ -325,21 +367,16 @@ class ProvideClaim(KeyedEdit):
     def of(cls, key: str, storage_class: str, cluster: ClusterView) -> Self:
         """Create the edit that gives the claim with this "namespace/name" the StorageClass."""
         claim = cluster.snapshot.get(PersistentVolumeClaim, key)
-        names = [each.name for each in classes_by_use(cluster.snapshot)]
-        rank = [*names, storage_class].index(storage_class)
+        class_names = [item.name for item in classes_by_use(cluster.snapshot)]
+        rank = [*class_names, storage_class].index(storage_class)
         if claim is None:
             return cls(key, storage_class, None, rank=rank)
-        stem = key.rstrip("0123456789")
-        others = (
-            name
-            for name, sibling in sorted(cluster.snapshot.all(PersistentVolumeClaim).items())
-            if name != key != stem == name.rstrip("0123456789") and sibling.spec == claim.spec
-        )
+        others = _claims_of_other_replicas(key, claim, cluster)
         # The API lets an unset class be set, but not one that is set to "".
         former = "" if claim.takes_default else storage_class_name(claim) or '""'
-        is_missing = storage_class_name(claim) not in ("", *names)
+        is_missing = storage_class_name(claim) not in ("", *class_names)
         is_wrong = is_missing or bool(default_turned_off(claim, cluster.snapshot))
-        return cls(key, storage_class, former, tuple(others), is_former_wrong=is_wrong, rank=rank)
+        return cls(key, storage_class, former, others, is_former_wrong=is_wrong, rank=rank)
 
     def message_in(self, namespace: str) -> str:
         keys = (self.claim, *self.others)
@@ -350,20 +387,22 @@ class ProvideClaim(KeyedEdit):
         return f"{verb} {claims} with StorageClass {self.storage_class}"
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
-        known = cluster.snapshot.all(PersistentVolumeClaim)
-        claims = (known.get(key) or self._new() for key in (self.claim, *self.others))
+        existing = cluster.snapshot.all(PersistentVolumeClaim)
+        claims = (existing.get(key) or self._assumed_claim() for key in (self.claim, *self.others))
         changed = (
             replace(claim, spec=replace(claim.spec, storage_class_name=self.storage_class))
             for claim in claims
         )
-        return cluster.with_objects([*_binding_late(self.storage_class, cluster), *changed])
+        return cluster.with_objects([*_late_binding_version(self.storage_class, cluster), *changed])
 
     def apply_to_workload(self, workload: W) -> W:
         """Give the class to the claim template too, from which later replicas get their claims."""
-        stem = self.claim.rstrip("0123456789")
-        for place, each in enumerate(workload.claim_templates if self.former is not None else ()):
-            if stem == f"{workload.namespace}/{each.metadata.name}-{workload.name}-":
-                return apply_patch(workload, _class_patch(place, self.storage_class))
+        if self.former is None:
+            return workload
+        stem = _without_ordinal(self.claim)
+        for index, template in enumerate(workload.claim_templates):
+            if stem == f"{workload.namespace}/{template.metadata.name}-{workload.name}-":
+                return apply_patch(workload, _class_patch(index, self.storage_class))
         return workload
 
     def rows(self, wording: Wording) -> Iterator[Row]:
@@ -386,7 +425,7 @@ class ProvideClaim(KeyedEdit):
         head = {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": metadata}
         return create_command({**head, "spec": spec})
 
-    def _new(self) -> PersistentVolumeClaim:
+    def _assumed_claim(self) -> PersistentVolumeClaim:
         namespace, _, name = self.claim.partition("/")
         return PersistentVolumeClaim(
             metadata=ObjectMeta(name=name, namespace=namespace),
@@ -401,7 +440,7 @@ class ProvideClaim(KeyedEdit):
         keys = (self.claim, *self.others)
         spec = {"storageClassName": self.storage_class}
         template = _template_of(self.claim, pod, cluster)
-        if not self.former:
+        if not self.former:  # an unset class can be patched; any other needs a new claim
             body = compact_json({"spec": spec})
             names = (key.partition("/")[2] for key in keys)
             commands = (

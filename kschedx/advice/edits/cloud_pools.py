@@ -1,4 +1,10 @@
-"""A node pool as its cloud knows it, and the steps that change it with the cloud's command line."""
+"""Recognizes the cloud's node pool behind a node, and fills in the cloud's commands for it.
+
+A command such as `aws eks update-nodegroup-config` needs the names of the cluster, the region and
+the pool. They are read from the node's labels and providerID, and from the kubeconfig. A name that
+is not found stays in the command as a placeholder, such as REGION, with a row that says where to
+look it up.
+"""
 
 import re
 from collections.abc import Iterable, Iterator, Mapping
@@ -22,67 +28,89 @@ from kschedx.model.ecosystem.machine_api import MACHINE_KINDS
 from kschedx.model.ecosystem.node_kinds import AUTOPILOT_LABEL, MADE_BY_PROVIDER, kind_labels
 from kschedx.model.snapshot.snapshot import Snapshot
 
-_KNOWN_TO_OPERATORS: Final = frozenset(
+_KNOWN_TO_ADMINS: Final = frozenset(
     {"cluster_name", "location", "project", "region", "resource_group", "subscription"}
 )
-"""The placeholders that whoever may change a pool can fill in without being told how."""
+"""The placeholders that a cluster's administrator can fill in without being told how."""
 
 
 def names_of(cloud: Cloud, node: Node, snapshot: Snapshot, group: str = "") -> Names:
-    """Return the names that the kubeconfig, the node and its group's name in the status tell."""
-    in_node = clouds.names_in(_texts(node, group), cloud.in_node)
+    """Return the values for a cloud's commands that the kubeconfig and the node reveal.
+
+    `group` is the name of the node's group in Cluster Autoscaler's status, if it has one.
+    """
+    in_node = clouds.names_in(_identifying_texts(node, group), cloud.in_node)
     return {**snapshot.cloud_names.get(cloud.name, {}), **in_node}
 
 
 def cluster_names(cloud: Cloud, cluster: ClusterView) -> Names:
-    """Return the names that the kubeconfig and any node of the cloud tell."""
-    found = ((view.node, clouds.cloud_of(view.node)) for view in cluster.nodes.values())
-    nodes = (node for node, own in found if own and own.name == cloud.name)
-    return names_of(cloud, next(nodes, Node()), cluster.snapshot)
+    """Return the values for a cloud's commands that the kubeconfig and its first node reveal."""
+    for view in cluster.nodes.values():
+        node_cloud = clouds.cloud_of(view.node)
+        if node_cloud and node_cloud.name == cloud.name:
+            return names_of(cloud, view.node, cluster.snapshot)
+    return names_of(cloud, Node(), cluster.snapshot)
 
 
 def with_cloud_commands(
     step: ManualStep, cloud: Cloud, templates: Iterable[str], cluster: ClusterView, **given: str
 ) -> ManualStep:
-    """Put these commands before the step's own, and say where to find their placeholders."""
+    """Put the cloud's commands before the step's own, and say where to find their placeholders.
+
+    `templates` are the commands, and `given` has values for them beyond the cluster's names.
+    """
     values = {**cluster_names(cloud, cluster), **given}
-    first = join_commands(cloud_command(each, values) for each in templates)
-    notes = *step.notes, *lookup_rows(cloud, first, values)
-    return replace(step, command=join_commands(filter(None, (first, step.command))), notes=notes)
+    cloud_commands = join_commands(cloud_command(template, values) for template in templates)
+    notes = *step.notes, *lookup_rows(cloud, cloud_commands, values)
+    return replace(
+        step, command=join_commands(filter(None, (cloud_commands, step.command))), notes=notes
+    )
 
 
-def _texts(node: Node, group: str) -> Mapping[str, str]:
-    own = {"providerID": node.spec.provider_id, "group": group}
-    return {**node.metadata.annotations, **node.labels, **own}
+def _identifying_texts(node: Node, group: str) -> Mapping[str, str]:
+    """Return all texts of a node that may contain the cloud's names, by where they come from."""
+    fields = {"providerID": node.spec.provider_id, "group": group}
+    return {**node.metadata.annotations, **node.labels, **fields}
 
 
 class CloudPool(Record):
     """A pool that a cloud's command line can change."""
 
     kind: PoolKind
+    """The kind of pool, such as an EKS node group, with its command templates."""
     names: Names
+    """The known values for those templates, such as the names of the cluster and the pool."""
 
     @classmethod
     def of(
         cls, like: str, cluster: ClusterView, group: str = "", *, has_total: bool = False
     ) -> Self | None:
-        """Return the pool of the node `like`, whose name in the autoscaler's status is `group`."""
+        """Return the pool of the node named `like`; None if no command is known to change it.
+
+        `group` is the pool's name in Cluster Autoscaler's status, if it has one. `has_total` says
+        that the limits of a GKE pool are for all its zones together.
+        """
         node = cluster.nodes[like].node
-        if (kind := _kind(node, group, has_total=has_total)) is None:
+        if (kind := _find_pool_kind(node, group, has_total=has_total)) is None:
             return None
-        own = clouds.plain_names((("pool", node.labels.get(kind.label, "")), ("group", group)))
-        return cls(kind, {**names_of(kind.cloud, node, cluster.snapshot, group), **own})
+        pool_names = clouds.plain_names(
+            (("pool", node.labels.get(kind.label, "")), ("group", group))
+        )
+        return cls(kind, {**names_of(kind.cloud, node, cluster.snapshot, group), **pool_names})
 
     def count_nodes(self, cluster: ClusterView) -> int | None:
-        """Count the nodes for which the commands are the same; None if they do not name a group."""
+        """Count the cluster's nodes that are in this pool; None if its name is not known."""
         if self.kind.label == "" and "name" not in self.names:
             return None
         return sum(self.of(name, cluster) == self for name in cluster.nodes)
 
     def fill(self, step: Step, templates: tuple[str, ...], values: Values) -> Step:
-        """Give the step these commands, and the rows on where to find their placeholders."""
+        """Return the step with the commands `templates`, filled in with `values` and `names`.
+
+        The step's hints say where to find the values of the remaining placeholders.
+        """
         values = {**self.names, **values}
-        command = join_commands(cloud_command(each, values) for each in templates)
+        command = join_commands(cloud_command(template, values) for template in templates)
         notes = [Row(Label.NOTE, self.kind.note)] if self.kind.note else []
         hints = *notes, *lookup_rows(self.kind.cloud, command, values)
         return replace(step, command=command, hints=hints)
@@ -92,24 +120,29 @@ def lookup_rows(cloud: Cloud, command: str, values: Values) -> Iterator[Row]:
     """Yield where to find the values for the placeholders of a command."""
     words = set(re.split(r"[ =,/]", command))
     for lookup in cloud.lookups:
-        names = join_all([name.upper() for name in lookup.names if name.upper() in words])
-        shows = cloud_command(lookup.command, values)
-        if names and lookup.look_for:
-            yield from Check(shows, f"{names}: {lookup.look_for}").rows
-        elif names:
-            is_known = _KNOWN_TO_OPERATORS.issuperset(lookup.names)
-            yield Row(Label.NOTE, "", (f"{names}: see {shows}",), is_detail=is_known)
+        placeholders = join_all([name.upper() for name in lookup.names if name.upper() in words])
+        lookup_command = cloud_command(lookup.command, values)
+        if placeholders and lookup.look_for:
+            yield from Check(lookup_command, f"{placeholders}: {lookup.look_for}").rows
+        elif placeholders:
+            is_known = _KNOWN_TO_ADMINS.issuperset(lookup.names)
+            yield Row(
+                Label.NOTE, "", (f"{placeholders}: see {lookup_command}",), is_detail=is_known
+            )
 
 
-def _kind(node: Node, group: str, *, has_total: bool) -> PoolKind | None:
+def _find_pool_kind(node: Node, group: str, *, has_total: bool) -> PoolKind | None:
+    """Return the kind of the node's pool; None if it is unknown, or if users cannot resize it."""
     labels = node.labels
-    texts = _texts(node, group)
-    is_managed = any(labels.get(key) == value for key, value in MADE_BY_PROVIDER)
-    if is_managed or NODE_POOL in labels or AUTOPILOT_LABEL in kind_labels(node):
+    texts = _identifying_texts(node, group)
+    # With EKS Auto Mode, Karpenter and GKE Autopilot, there is no pool whose size could be set.
+    is_made_by_provider = any(labels.get(key) == value for key, value in MADE_BY_PROVIDER)
+    if is_made_by_provider or NODE_POOL in labels or AUTOPILOT_LABEL in kind_labels(node):
         return None
-    for key, pattern, of_machines in MACHINE_KINDS:  # they would undo a change in the cloud
+    # Cluster API and OpenShift come first, because they would undo a change in the cloud.
+    for key, pattern, machine_kind in MACHINE_KINDS:
         if re.fullmatch(pattern, texts.get(key, "")):
-            return of_machines
+            return machine_kind
     gke = clouds.GKE_WITH_TOTAL if has_total else clouds.GKE
     aks = clouds.AKS_OF_MACHINES if clouds.OF_MACHINES in labels.items() else clouds.AKS
     for kind in (clouds.EKS, gke, aks):
@@ -120,9 +153,12 @@ def _kind(node: Node, group: str, *, has_total: bool) -> PoolKind | None:
 
 
 def kind_in(edits: Edits, cluster: ClusterView) -> RemedyKind:
-    """Return the kind of a fix. More nodes only grow a pool if a command adds them."""
-    models = (
+    """Return the kind of a fix in this cluster, which decides its place in the list of fixes.
+
+    Adding nodes counts as `GROW_POOL` only if a command does it, and otherwise as `ADD_MACHINES`.
+    """
+    copied_nodes = (
         edit.like for edit in edits if isinstance(edit, AddNode) and edit.like in cluster.nodes
     )
-    by_hand = any(CloudPool.of(name, cluster) is None for name in models)
-    return max(kind_of(edits), RemedyKind.ADD_MACHINES) if by_hand else kind_of(edits)
+    lacks_command = any(CloudPool.of(name, cluster) is None for name in copied_nodes)
+    return max(kind_of(edits), RemedyKind.ADD_MACHINES) if lacks_command else kind_of(edits)

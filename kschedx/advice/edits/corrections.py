@@ -1,4 +1,12 @@
-"""Edits that correct a value which is almost right, or undo the last change of a workload."""
+"""Edits that correct a value which is almost right, such as a misspelt label or name.
+
+For example, a pod selects `disktype=sdd`, and the nodes have `disktype=ssd`. The diagnosis finds
+the value that was meant, as a `MeantLabel`, `MeantValue` or `MeantTaint`. The edits inherit the
+wrong and the right value from those classes.
+
+An edit is one change within a fix (see `edit.py`). Its `apply...` methods make it in a simulation,
+`message` and `describe` put it in words, and `step` gives the user the command for it.
+"""
 
 from collections.abc import Iterator
 from typing import Any, ClassVar, Self
@@ -62,6 +70,7 @@ class CorrectValue(MeantValue, PodEdit):
 
     @property
     def corrects(self) -> bool:
+        # A subclass with a higher cost makes a real change, and does not mend a misspelling.
         return self.cost is Cost.REPAIRED
 
     @property
@@ -72,7 +81,8 @@ class CorrectValue(MeantValue, PodEdit):
         return f"{self.message} in {wording.workload}"
 
     def unread_patch(self, original: Any, path: str) -> tuple[Operation, ...]:
-        return tuple(self.operations(value_at(original, path[1:].replace("/", ".")), path))
+        dotted_path = path[1:].replace("/", ".")  # `path` is a JSON pointer
+        return tuple(self.operations(value_at(original, dotted_path), path))
 
 
 class RestoreValue(CorrectValue):
@@ -113,12 +123,12 @@ class LookInNamespace(PodEdit):
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         affinity = pod.spec.affinity
-        if affinity is None or not (near := affinity.pod_affinity) or not near.required:
+        if affinity is None or not affinity.pod_affinity or not affinity.pod_affinity.required:
             return pod
-        first, *others = near.required
-        first = replace(first, namespaces=(*first.namespaces, self.namespace))
-        near = replace(near, required=(first, *others))
-        return pod.with_spec(affinity=replace(affinity, pod_affinity=near))
+        first_term, *other_terms = affinity.pod_affinity.required
+        first_term = replace(first_term, namespaces=(*first_term.namespaces, self.namespace))
+        pod_affinity = replace(affinity.pod_affinity, required=(first_term, *other_terms))
+        return pod.with_spec(affinity=replace(affinity, pod_affinity=pod_affinity))
 
 
 class CorrectStorageClass(Edit):
@@ -143,8 +153,9 @@ class CorrectStorageClass(Edit):
 
     def _patch(self, cluster: ClusterView) -> list[Operation]:
         document = as_document(cluster.snapshot.all(StorageClass)[self.name])
-        place = r"provisioner|values/\d+"
-        return list(CorrectValue(self.noun, self.wrong, self.right, place).operations(document, ""))
+        # The value is the provisioner, or one of the `values` of `allowedTopologies`.
+        correction = CorrectValue(self.noun, self.wrong, self.right, r"provisioner|values/\d+")
+        return list(correction.operations(document, ""))
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         item = cluster.snapshot.all(StorageClass)[self.name]
@@ -169,9 +180,10 @@ class CorrectTaint(MeantTaint, Edit):
 
     @property
     def command(self) -> str:
-        """The command. A new value replaces the old one, but a new key is added to it."""
-        old = "--overwrite" if self.right.key == self.wrong.key else f"{self.wrong}-"
-        return kubectl("taint", "nodes", *self.nodes, str(self.right), old)
+        """The kubectl command that sets the right taint and gets rid of the wrong one."""
+        # A taint with the same key is overwritten. One with another key must be removed, with "-".
+        remove_wrong = "--overwrite" if self.right.key == self.wrong.key else f"{self.wrong}-"
+        return kubectl("taint", "nodes", *self.nodes, str(self.right), remove_wrong)
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         return Step(self.code, self.message, command=self.command)
@@ -190,8 +202,10 @@ class CorrectVolumeNode(Edit):
 
     @property
     def message(self) -> str:
-        objects = f"PersistentVolume {self.volume} and its claim"
-        return f"recreate {objects} with {self.right} in the node affinity"
+        return (
+            f"recreate PersistentVolume {self.volume} and its claim "
+            f"with {self.right} in the node affinity"
+        )
 
     def rows(self, wording: Wording) -> Iterator[Row]:
         yield volume_affinity_diff(self.volume, (self.wrong,), self.right).row
@@ -204,6 +218,6 @@ class CorrectVolumeNode(Edit):
 
 
 def volume_affinity_diff(volume: str, wrong: tuple[str, ...], right: str) -> Diff:
-    """Return the change of the values in a PersistentVolume's node affinity."""
+    """Return the diff that replaces the `wrong` values in a PersistentVolume's node affinity."""
     path = "spec.nodeAffinity.required.nodeSelectorTerms[*].matchExpressions[*].values"
     return field_diff(f"PersistentVolume {volume}", path, list(wrong), [right])

@@ -1,4 +1,11 @@
-"""Edits that let a workload create its pods."""
+"""Edits for a workload whose pods are not created or cannot start.
+
+For example, Pod Security or a quota refuses the pods, a ServiceAccount or a Secret's key is
+missing, or the workload is suspended.
+
+An edit is one change within a fix (see `edit.py`). Its `apply...` methods make it in a simulation,
+`message` and `describe` put it in words, and `step` gives the user the command for it.
+"""
 
 from typing import Any, ClassVar, Final
 
@@ -26,17 +33,19 @@ from kschedx.model.snapshot.snapshot import Contents, with_annotation
 
 
 class UnreadFieldEdit(PodEdit):
-    """Base class of the edits of a field that kschedx's types lack.
+    """Base class of the edits of a pod field that kschedx does not read, and its `Pod` type lacks.
 
-    `unread_patch` has the change.
+    A subclass gives the real change as a JSON patch, in `unread_patch`.
     """
 
     field: ClassVar[str]
+    """The name of the field in the pod's spec."""
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         return pod
 
     def apply_to_workload(self, workload: W) -> W:
+        # The annotation stands in for the field, so that a simulation sees a new template.
         before = workload.template.metadata.annotations.get(CHANGED_FIELDS)
         fields = ", ".join(filter(None, (before, self.field)))
         return workload.with_template_annotation(CHANGED_FIELDS, fields)
@@ -106,6 +115,7 @@ class SetResources(PodEdit):
     """The field: "requests" or "limits"."""
     resource: str
     amounts: tuple[tuple[str, Quantity], ...]
+    """The new amount for each container, as (container name, quantity)."""
 
     @property
     def message(self) -> str:
@@ -116,13 +126,14 @@ class SetResources(PodEdit):
         return self.message
 
     def describe_with(self, others: Any, wording: Wording) -> str:
-        amounts: dict[str, set[str]] = {}
+        amounts_by_field: dict[str, set[str]] = {}
         for edit in (self, *others):
-            field = f"{edit.side}.{edit.resource}"
-            amounts.setdefault(field, set()).update(str(amount) for _, amount in edit.amounts)
+            amounts = amounts_by_field.setdefault(f"{edit.side}.{edit.resource}", set())
+            amounts.update(str(amount) for _, amount in edit.amounts)
+        # An amount is named only if all containers get the same.
         fields = [
             f"{field} to {min(values)}" if len(values) == 1 else field
-            for field, values in amounts.items()
+            for field, values in amounts_by_field.items()
         ]
         return f"set {join_names(fields)} in {wording.workload}"
 
@@ -131,12 +142,15 @@ class SetResources(PodEdit):
         return "if the app can do with that" if self.side == "limits" else ""
 
     def apply_to_pod(self, pod: Pod) -> Pod:
-        return pod.with_containers(self._set)
+        return pod.with_containers(self._apply_to_container)
 
     def for_workload(self, item: Workload, stored: Workload | None) -> Edit | None:
-        """Return the edit for another workload's containers that lack the field, or are named."""
-        named = dict(self.amounts)
-        usual = self.amounts[0][1]
+        """Return the same edit for the containers of another workload; None if it changes nothing.
+
+        It covers the containers that lack the field or that this edit names, and a sole container.
+        """
+        amount_by_container = dict(self.amounts)
+        _, default_amount = self.amounts[0]
         containers = list(containers_of(item.template.spec))
         amounts = []
         for container in containers:
@@ -144,13 +158,14 @@ class SetResources(PodEdit):
             if self.resource not in getattr(resources, self.side):
                 # A limit must not be below the request.
                 request = resources.requests.get(self.resource, 0)
-                amounts.append((container.name, max(usual, request, key=to_nano)))
-            elif container.name in named or len(containers) == 1:
-                amounts.append((container.name, named.get(container.name, usual)))
-        own = replace(self, amounts=tuple(amounts))
-        return PodEdit.for_workload(own, item, stored)
+                amounts.append((container.name, max(default_amount, request, key=to_nano)))
+            elif container.name in amount_by_container or len(containers) == 1:
+                amount = amount_by_container.get(container.name, default_amount)
+                amounts.append((container.name, amount))
+        edit = replace(self, amounts=tuple(amounts))
+        return PodEdit.for_workload(edit, item, stored)
 
-    def _set(self, container: Container) -> Container:
+    def _apply_to_container(self, container: Container) -> Container:
         if (amount := dict(self.amounts).get(container.name)) is None:
             return container
         wanted = {self.resource: amount}
@@ -162,20 +177,25 @@ FILL_IN_VALUES: Final = waiting_step(
     "put your own text in place of each VALUE",
     "until you have put your own text in place of each VALUE",
 )
-"""As it has no command, a script does not run the commands after it."""
+"""The step before a command with the placeholder VALUE, which a script then comments out."""
 
 
 class ProvideKeys(Edit):
-    """An edit that adds keys to a ConfigMap or a Secret, or creates it. The user has the values."""
+    """An edit that adds keys to a ConfigMap or a Secret, or creates that object.
+
+    Only the user knows the values, so the command has the placeholder VALUE for each.
+    """
 
     code: ClassVar[str] = "provide-keys"
     usual_kind: ClassVar[RemedyKind] = RemedyKind.CREATE_MISSING
     cost: ClassVar[Cost] = Cost.REPAIRED
 
     kind: str
+    """The kind of the object: ConfigMap or Secret."""
     namespace: str
     name: str
     keys: tuple[str, ...]
+    """The missing keys; empty if it is not known which keys the pods need."""
     exists: bool
     is_in_change: bool = False
     """Whether the user's change writes the object, so that its manifest must get the keys."""
@@ -191,6 +211,7 @@ class ProvideKeys(Edit):
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         snapshot = cluster.snapshot
         address = (self.kind, self.namespace, self.name)
+        # A snapshot has no data of such objects. It only records what a simulated change wrote.
         contents = Contents(keys=dict.fromkeys(self.keys, True), is_assumed=not self.exists)
         rewritten = {**snapshot.rewritten, address: contents}
         return cluster.with_snapshot(replace(snapshot, rewritten=rewritten))
@@ -203,13 +224,13 @@ class ProvideKeys(Edit):
         if self.is_in_change:
             return ""  # the object may not exist yet, and the change would undo a patch
         is_secret = self.kind == "Secret"
-        place = (self.name, "-n", self.namespace)
+        name_arguments = (self.name, "-n", self.namespace)
         if self.exists:
             data = {"stringData" if is_secret else "data": dict.fromkeys(self.keys, "VALUE")}
             return patch_command(self.kind, self.namespace, self.name, data)
         values = (f"--from-literal={key}=VALUE" for key in self.keys or ("KEY",))
-        kind = ("secret", "generic") if is_secret else ("configmap",)
-        return kubectl("create", *kind, *place, *values)
+        kind_arguments = ("secret", "generic") if is_secret else ("configmap",)
+        return kubectl("create", *kind_arguments, *name_arguments, *values)
 
 
 class Resume(Edit):
@@ -228,8 +249,8 @@ class Resume(Edit):
         return f"resume {self.target.kind} {self.target.name}"
 
     def apply_to_workload(self, workload: W) -> W:
-        changed: Any = workload
-        return replace(workload, spec=replace(changed.spec, **{self.field: False}))
+        untyped: Any = workload
+        return replace(workload, spec=replace(untyped.spec, **{self.field: False}))
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         target = self.target

@@ -1,4 +1,11 @@
-"""Edits that delete pods, to free capacity or to have the pods recreated."""
+"""Edits that delete pods, to free capacity or to have the pods recreated.
+
+Some of them exist only so that an answer can warn against them, as in "Do not force-delete web-0".
+Those have a `warning` and no command.
+
+An edit is one change within a fix (see `edit.py`). Its `apply...` methods make it in a simulation,
+`message` and `describe` put it in words, and `step` gives the user the command for it.
+"""
 
 from typing import ClassVar
 
@@ -33,28 +40,30 @@ class DeletePods(Edit):
         return f"delete {' and '.join(self.pods)} on {self.node}"
 
     def any_is_recreated(self, cluster: ClusterView) -> bool:
+        """Return whether a controller would create a replacement for any of the pods."""
         pods = (view.pod for view in map(cluster.find, self.pods) if view is not None)
         return any(pod.metadata.controller and not pod.terminating for pod in pods)
 
     def warning(self, wording: Wording, harm: str) -> str:
         if self.any_is_recreated(wording.cluster):
             return f"Do not delete {wording.pods(self.pods)}: {harm}."
-        they = inflect(len(self.pods), "it has", "they have")
+        they_have = inflect(len(self.pods), "it has", "they have")
         pods = noun_and_names("pod", [*map(wording.name, self.pods)])
-        if self._has_more_alike(wording.cluster):
+        if self._has_similar_bare_pods(wording.cluster):
             pods = f"pods such as {wording.name(self.pods[0])}"
-            they = "they have"
-        return f"Do not delete {pods}: {they} no controller and would not come back."
+            they_have = "they have"
+        return f"Do not delete {pods}: {they_have} no controller and would not come back."
 
-    def _has_more_alike(self, cluster: ClusterView) -> bool:
-        """Return whether other pods without a controller run the same images."""
+    def _has_similar_bare_pods(self, cluster: ClusterView) -> bool:
+        """Return whether other scheduled pods without a controller have the first pod's images."""
         first = cluster.snapshot.all(Pod)[self.pods[0]]
-        images = [each.image for each in first.spec.containers]
-        others = pods_in_namespace(cluster.snapshot, first.namespace)
-        bare = (p for p in others if p.key not in self.pods and not p.metadata.controller)
-        return any(
-            p.spec.node_name and [c.image for c in p.spec.containers] == images for p in bare
-        )
+        images = [container.image for container in first.spec.containers]
+        for other in pods_in_namespace(cluster.snapshot, first.namespace):
+            if other.key in self.pods or other.metadata.controller or not other.spec.node_name:
+                continue
+            if [container.image for container in other.spec.containers] == images:
+                return True
+        return False
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         return cluster.without_objects(Pod, self.pods)
@@ -93,14 +102,14 @@ class EndDeletion(DeletePods):
 
     @property
     def message(self) -> str:
-        ways = [
-            f"remove finalizer {' and '.join(kept_by)} from {key}"
-            if kept_by
-            else f"force-delete {key}"
-            for key, kept_by in zip(self.pods, self.finalizers, strict=True)
-        ]
+        actions = []
+        for key, finalizers in zip(self.pods, self.finalizers, strict=True):
+            if finalizers:
+                actions.append(f"remove finalizer {' and '.join(finalizers)} from {key}")
+            else:
+                actions.append(f"force-delete {key}")
         are = inflect(len(self.pods), "is", "are")
-        return f"{' and '.join(ways)} on {self.node}, which {are} terminating already"
+        return f"{' and '.join(actions)} on {self.node}, which {are} terminating already"
 
     def warning(self, wording: Wording, harm: str) -> str:
         verb = "remove the finalizers of" if any(self.finalizers) else "force-delete"
@@ -123,9 +132,9 @@ class RecreatePods(Edit):
 
     def describe(self, wording: Wording) -> str:
         pods = noun_and_names("pod", [*map(wording.name, self.pods)])
-        they = inflect(len(self.pods), "it is", "they are")
+        they_are = inflect(len(self.pods), "it is", "they are")
         when = " once the change is applied" if wording.new else ""
-        return f"delete {pods}{when}, so that {they} recreated"
+        return f"delete {pods}{when}, so that {they_are} recreated"
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         return cluster.without_objects(Pod, self.pods)

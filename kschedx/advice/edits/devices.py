@@ -1,6 +1,10 @@
-"""Edits of requests for devices.
+"""Edits that get a pod its devices with Dynamic Resource Allocation, such as a GPU.
 
-ResourceClaims and their templates are immutable, so they are recreated from changed manifests.
+Most change one request of a ResourceClaim, and some change a DeviceClass. ResourceClaims and their
+templates are immutable, so the commands recreate them.
+
+An edit is one change within a fix (see `edit.py`). Its `apply...` methods make it in a simulation,
+`message` and `describe` put it in words, and `step` gives the user the command for it.
 """
 
 from collections.abc import Iterator, Sequence
@@ -61,52 +65,54 @@ class DeviceEdit(Edit):
     def apply_to_request(self, request: R) -> R:
         raise NotImplementedError
 
-    def _spec(self, spec: ResourceClaimSpec) -> ResourceClaimSpec:
+    def _apply_to_spec(self, spec: ResourceClaimSpec) -> ResourceClaimSpec:
         name, _, alternative = self.request.partition("/")
         requests = tuple(
-            self._request(request, alternative) if request.name == name else request
+            self._apply_to_device_request(request, alternative) if request.name == name else request
             for request in spec.devices.requests
         )
         return replace(spec, devices=replace(spec.devices, requests=requests))
 
-    def _request(self, request: DeviceRequest, alternative: str) -> DeviceRequest:
+    def _apply_to_device_request(self, request: DeviceRequest, alternative: str) -> DeviceRequest:
+        """Edit the request, or, if it lists alternatives, the one named `alternative`."""
         if request.exactly is not None:
             return replace(request, exactly=self.apply_to_request(request.exactly))
         choices = tuple(
-            self.apply_to_request(each) if each.name == alternative else each
-            for each in request.first_available
+            self.apply_to_request(choice) if choice.name == alternative else choice
+            for choice in request.first_available
         )
         return replace(request, first_available=choices)
 
     def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
-        template = _template(self.claim, pod, cluster)
+        template = _template_of_claim(self.claim, pod, cluster)
+        # A change of the template also helps the other pending pods that use it.
         keys = [self.claim] if template is None else _unallocated_claims(template, cluster)
         claims = [cluster.snapshot.all(ResourceClaim)[key] for key in keys]
-        changed = [replace(claim, spec=self._spec(claim.spec)) for claim in claims]
+        changed = [replace(claim, spec=self._apply_to_spec(claim.spec)) for claim in claims]
         return pod, cluster.with_snapshot(cluster.snapshot.with_objects(changed))
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
-        template = _template(self.claim, pod, cluster)
+        template = _template_of_claim(self.claim, pod, cluster)
         if template is None:
             claim = cluster.snapshot.all(ResourceClaim)[self.claim]
-            patch = json_patch(claim.spec, self._spec(claim.spec), "/spec")
-            command = replace_command(_arguments("resourceclaim", claim), patch)
+            patch = json_patch(claim.spec, self._apply_to_spec(claim.spec), "/spec")
+            command = replace_command(_kubectl_arguments("resourceclaim", claim), patch)
             return Step(self.code, self.message, ObjectIdentity.of(claim), patch, command)
         spec = template.spec.spec
-        patch = json_patch(spec, self._spec(spec), "/spec/spec")
-        recreate = replace_command(_arguments("resourceclaimtemplate", template), patch)
-        # The pod's claim was made from the old template.
+        patch = json_patch(spec, self._apply_to_spec(spec), "/spec/spec")
+        recreate = replace_command(_kubectl_arguments("resourceclaimtemplate", template), patch)
+        # The pod's claim was made from the old template, so only a new pod gets the change.
         delete = delete_command([pod.key]) if pod.metadata.controller is not None else ""
         command = join_commands([recreate, delete])
         target = ObjectIdentity.of(template)
         return Step(self.code, self.message, target, patch, command, deleted_pods=(pod.key,))
 
 
-def _arguments(kind: str, item: Object) -> tuple[str, ...]:
+def _kubectl_arguments(kind: str, item: Object) -> tuple[str, ...]:
     return kind, item.name, "-n", item.namespace
 
 
-def _template(claim: str, pod: Pod, cluster: ClusterView) -> ResourceClaimTemplate | None:
+def _template_of_claim(claim: str, pod: Pod, cluster: ClusterView) -> ResourceClaimTemplate | None:
     """Return the template from which the pod's claim was created; None if it has no template."""
     for entry in pod.spec.resource_claims:
         if f"{pod.namespace}/{device_claim_name(pod, entry)}" == claim:
@@ -119,14 +125,12 @@ def _unallocated_claims(template: ResourceClaimTemplate, cluster: ClusterView) -
     """Yield the unallocated ResourceClaims that pending pods got from this template."""
     claims = cluster.snapshot.all(ResourceClaim)
     for view in cluster.waiting.values():
+        if view.namespace != template.namespace:
+            continue
         for entry in view.pod.spec.resource_claims:
             key = f"{view.namespace}/{device_claim_name(view.pod, entry)}"
-            if (
-                (view.namespace, entry.resource_claim_template_name)
-                == (template.namespace, template.name)
-                and key in claims
-                and claims[key].status.allocation is None
-            ):
+            is_from_template = entry.resource_claim_template_name == template.name
+            if is_from_template and key in claims and claims[key].status.allocation is None:
                 yield key
 
 
@@ -217,7 +221,10 @@ class DeleteDeviceClaim(KeyedEdit):
 
 
 class CheckAttribute(DeviceEdit):
-    """An edit that adds a has() check to the CEL selector of a device request."""
+    """An edit that adds a has() check to the CEL selector of a device request.
+
+    Without the check, the selector fails with an error on any device that lacks the attribute.
+    """
 
     code: ClassVar[str] = "check-attribute"
     usual_kind: ClassVar[RemedyKind] = RemedyKind.CORRECT_VALUE
@@ -232,16 +239,18 @@ class CheckAttribute(DeviceEdit):
         return f"put has({self.path}) && before the selector of request {self.request}"
 
     def apply_to_request(self, request: R) -> R:
-        return replace(request, selectors=_guarded(request.selectors, self.selector, self.path))
+        return replace(
+            request, selectors=_with_has_check(request.selectors, self.selector, self.path)
+        )
 
 
-def _guarded(
-    selectors: Sequence[DeviceSelector], place: int, path: str
+def _with_has_check(
+    selectors: Sequence[DeviceSelector], index: int, path: str
 ) -> tuple[DeviceSelector, ...]:
-    """Put has() before a selector, which fails on devices that lack the attribute that it reads."""
-    cel = selectors[place].cel
+    """Return the selectors with `has(path) &&` put before the expression of the one at `index`."""
+    cel = selectors[index].cel
     guarded = CELDeviceSelector(f"has({path}) && ({cel.expression if cel else ''})")
-    return (*selectors[:place], DeviceSelector(guarded), *selectors[place + 1 :])
+    return (*selectors[:index], DeviceSelector(guarded), *selectors[index + 1 :])
 
 
 class DeviceClassEdit(Edit):
@@ -274,14 +283,16 @@ class CheckAttributeInClass(DeviceClassEdit):
     code: ClassVar[str] = "check-attribute-in-class"
     usual_kind: ClassVar[RemedyKind] = RemedyKind.CORRECT_VALUE
     selector: int
+    """Index of the selector among the class's selectors."""
     path: str
+    """The path of the attribute that the selector reads."""
 
     @property
     def message(self) -> str:
         return f"put has({self.path}) && before the selector of DeviceClass {self.device_class}"
 
     def apply_to_class(self, spec: DeviceClassSpec) -> DeviceClassSpec:
-        return replace(spec, selectors=_guarded(spec.selectors, self.selector, self.path))
+        return replace(spec, selectors=_with_has_check(spec.selectors, self.selector, self.path))
 
 
 class ServeResource(DeviceClassEdit):

@@ -1,4 +1,11 @@
-"""Edits of kubectl options, disruption budgets and workloads that let a node be drained."""
+"""Edits that let a blocked `kubectl drain` finish, or keep it from taking a workload down.
+
+They add options to the command, give a workload new pods on other nodes first, loosen a
+PodDisruptionBudget, or change the order of the nodes.
+
+An edit is one change within a fix (see `edit.py`). Its `apply...` methods make it in a simulation,
+`message` and `describe` put it in words, and `step` gives the user the command for it.
+"""
 
 from __future__ import annotations
 
@@ -30,6 +37,7 @@ from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem.compared_operators import COMPARED, NOT_COMPARED
 
 BYPASS: Final = "--disable-eviction"
+"""The option with which kubectl deletes pods instead of evicting them, and so ignores budgets."""
 
 
 class AddDrainOptions(Edit):
@@ -43,6 +51,7 @@ class AddDrainOptions(Edit):
     cost: ClassVar[Cost] = Cost.REPAIRED
     nodes: tuple[str, ...]
     added: tuple[str, ...]
+    """The options to add."""
     every: tuple[str, ...]
     """All options of the resulting kubectl drain command."""
     with_data: tuple[str, ...] = ()
@@ -50,13 +59,13 @@ class AddDrainOptions(Edit):
 
     @property
     def is_auxiliary(self) -> bool:
-        return "--disable-eviction" not in self.added
+        return BYPASS not in self.added
 
     @property
     def ask(self) -> str:
-        if not self.with_data:
-            return "the owners of the PodDisruptionBudgets" if BYPASS in self.added else ""
-        return f"the owner of {join_names(self.with_data)}"
+        if self.with_data:
+            return f"the owner of {join_names(self.with_data)}"
+        return "the owners of the PodDisruptionBudgets" if BYPASS in self.added else ""
 
     @property
     def question(self) -> str:
@@ -85,7 +94,7 @@ class BeforeDrain(WorkloadEdit, kw_only=True):
     """Base class of the edits that give a workload new pods before the drain begins."""
 
     waits: bool = True
-    """Whether the command waits for these pods. It must not if one of them never gets Ready."""
+    """Whether the command waits for the new pods. It must not if one of them never gets Ready."""
     nodes: tuple[str, ...]
     """Nodes to cordon first, so that the new pods are not evicted as well."""
 
@@ -112,19 +121,19 @@ class RestartElsewhere(BeforeDrain):
         return f"restart Deployment {self.workload} while {join_names(self.nodes)} {are} cordoned"
 
     def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
-        names = [wording.name(each.workload) for each in (self, *others)]
+        names = [wording.name(edit.workload) for edit in (self, *others)]
         deployments = f"{inflect(len(names), 'Deployment', 'Deployments')} {join_few_names(names)}"
         if nodes := not_cordoned(self.nodes, wording.cluster):
             return f"restart {deployments} after you cordon {join_few_names(nodes)}"
         return f"restart {deployments}, whose new pods then start on other nodes"
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
-        commands = (
-            kubectl("rollout", "restart", *self.arguments),
-            *([kubectl("rollout", "status", *self.arguments)] if self.waits else ()),
-        )
-        first = cordon(self.nodes, cluster)
-        return Step(self.code, self.message, command=join_commands(commands), prerequisite=first)
+        commands = [kubectl("rollout", "restart", *self.arguments)]
+        if self.waits:
+            commands.append(kubectl("rollout", "status", *self.arguments))
+        command = join_commands(commands)
+        prerequisite = cordon(self.nodes, cluster)
+        return Step(self.code, self.message, command=command, prerequisite=prerequisite)
 
 
 class AddReplicaForDrain(BeforeDrain):
@@ -134,6 +143,7 @@ class AddReplicaForDrain(BeforeDrain):
     usual_kind: ClassVar[RemedyKind] = RemedyKind.STEP_ASIDE
     cost: ClassVar[Cost] = Cost.POD_CHANGED
     before: int
+    """The number of replicas before the edit. `replicas` is the number during the drain."""
     replicas: int
 
     @property
@@ -152,12 +162,12 @@ class AddReplicaForDrain(BeforeDrain):
         return f"scale {name} from {self.before} to {self.replicas} replicas for now"
 
     def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
-        names = join_few_names([wording.name(each.workload) for each in (self, *others)])
+        names = join_few_names([wording.name(edit.workload) for edit in (self, *others)])
         return f"add a replica to {names} for now"
 
     def rows(self, wording: Wording) -> Iterator[Row]:
         yield Row(Label.ASK, "the workload's owner", is_detail=True)
-        yield from _why_cordon(not_cordoned(self.nodes, wording.cluster))
+        yield from _cordon_note(not_cordoned(self.nodes, wording.cluster))
 
     def apply_to_workload(self, workload: W) -> W:
         if Owner.of(workload) != self.owner:
@@ -166,9 +176,9 @@ class AddReplicaForDrain(BeforeDrain):
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         wait = kubectl("rollout", "status", *self.arguments)
-        item = cluster.snapshot.get(workload_kind(self.kind), self.workload)
+        workload = cluster.snapshot.get(workload_kind(self.kind), self.workload)
         # kubectl rollout knows only the built-in kinds, and refuses the strategy OnDelete.
-        if is_custom_workload(self.kind) or not (item and item.replaces_pods):
+        if is_custom_workload(self.kind) or not (workload and workload.replaces_pods):
             ready = f"--for=jsonpath={{.status.readyReplicas}}={self.replicas}"
             wait = kubectl("wait", *self.arguments, ready, "--timeout=10m")
         command = join_commands((self.scale_command, wait)) if self.waits else self.scale_command
@@ -176,7 +186,7 @@ class AddReplicaForDrain(BeforeDrain):
         return Step(self.code, self.message, target, (), command, cordon(self.nodes, cluster))
 
 
-def _why_cordon(nodes: Sequence[str]) -> Iterator[Row]:
+def _cordon_note(nodes: Sequence[str]) -> Iterator[Row]:
     if nodes:
         reason = f"cordon {join_few_names(nodes)} first, so that the new pod starts elsewhere"
         yield Row(Label.NOTE, reason, is_detail=True)
@@ -188,11 +198,13 @@ def not_cordoned(nodes: Sequence[str], cluster: ClusterView) -> list[str]:
 
 
 def cordon(nodes: Sequence[str], cluster: ClusterView) -> str:
-    """Return a step's prerequisite; empty if the nodes are cordoned already.
+    """Return the command that cordons the nodes; empty if they are cordoned already.
 
-    Unlike its command, that stays if the change is made elsewhere.
+    It is meant as a step's `prerequisite`. Unlike the step's `command`, that is still printed if
+    the change itself has to be made elsewhere, as in git.
     """
-    return kubectl("cordon", *left) if (left := not_cordoned(nodes, cluster)) else ""
+    schedulable = not_cordoned(nodes, cluster)
+    return kubectl("cordon", *schedulable) if schedulable else ""
 
 
 class BudgetEdit(Edit):
@@ -200,6 +212,7 @@ class BudgetEdit(Edit):
 
     cost: ClassVar[Cost] = Cost.RULE_LOOSENED
     ends_sync_failure: ClassVar[bool] = False
+    """Whether the edit ends a SyncFailed condition, with which a budget allows no eviction."""
     budget: str
     """The PodDisruptionBudget, as "namespace/name"."""
 
@@ -211,6 +224,7 @@ class BudgetEdit(Edit):
         yield Row(Label.ASK, "the budget's owner", is_detail=True)
 
     def name_with(self, others: Sequence[BudgetEdit], wording: Wording) -> str:
+        """Return a phrase that names this edit's budget, and those of the `others`."""
         names = [wording.name(edit.budget) for edit in (self, *others)]
         return noun_and_names("PodDisruptionBudget", names)
 
@@ -247,7 +261,11 @@ class AllowOneEviction(BudgetEdit):
 
 
 class NarrowBudget(BudgetEdit):
-    """An edit that takes the pods with a certain label out of a budget that cannot count them."""
+    """An edit that takes the pods with a certain label out of a budget that cannot count them.
+
+    For some limits, the disruption controller needs the wanted replicas of each pod's owner. It
+    fails for an owner without a scale subresource, such as a Job.
+    """
 
     code: ClassVar[str] = "narrow-budget"
     usual_kind: ClassVar[RemedyKind] = RemedyKind.CORRECT_VALUE
@@ -278,6 +296,7 @@ class SetOperatorField(Edit):
     in_custom_resource: ClassVar[bool] = True
     target: ObjectIdentity
     group: str
+    """The API group of the custom resource `target`."""
     path: str
     """The field's path below `spec`."""
     value: int | bool
@@ -303,9 +322,8 @@ class SetOperatorField(Edit):
     def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
         if any(other.setting != self.setting for other in others):
             return ""
-        return (
-            f"set {self.setting} in {join_few_names([each.resource for each in (self, *others)])}"
-        )
+        resources = join_few_names([edit.resource for edit in (self, *others)])
+        return f"set {self.setting} in {resources}"
 
     def rows(self, wording: Wording) -> Iterator[Row]:
         yield from super().rows(wording)
@@ -314,6 +332,7 @@ class SetOperatorField(Edit):
 
     @property
     def _is_compared(self) -> bool:
+        """Whether kschedx is tested against the real operator. Only then is a patch printed."""
         return (self.group, self.target.kind) in COMPARED
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
@@ -335,7 +354,7 @@ class AddInstance(SetOperatorField):
 
     def rows(self, wording: Wording) -> Iterator[Row]:
         yield Row(Label.NOTE, "the new instance must copy the data first, which takes extra time")
-        yield from _why_cordon(not_cordoned(self.nodes, wording.cluster))
+        yield from _cordon_note(not_cordoned(self.nodes, wording.cluster))
 
 
 class OneNodeAtATime(Edit):

@@ -1,4 +1,11 @@
-"""The base class of edits, and their wording. An edit is one change to a pod or its cluster."""
+"""The base classes of edits. An edit is one change to a pod or its cluster, as a value.
+
+A fix consists of one or more edits, such as "uncordon n1". Each edit can do three things:
+
+- `apply` makes it on a copy of the cluster, so that the fix can be simulated.
+- `describe` and `rows` put it in words, given a `Wording`. A row is a labelled line of the answer.
+- `step` returns a `Step`, which has the patch and the command with which the user makes it.
+"""
 
 import enum
 import re
@@ -44,11 +51,11 @@ class Wording(Naming, dict=True):
     new: bool = False
     """Whether the pod is yet to be made from a new template, so that nothing needs a restart."""
     several_sets: bool = False
-    """Whether the fix also changes other sets of an operator's pods than that of `pod`."""
+    """Whether the fix also changes other groups of an operator's pods than that of `pod`."""
     planned: bool = False
-    """Whether the fix corrects a change that the operator's resource does not have yet."""
+    """Whether the fix corrects a planned change, which the custom resource does not have yet."""
     unit: Callable[[str], Unit] | None = None
-    """The function that gives the unit in which the rest of the answer has a resource."""
+    """Gives the unit in which the rest of the answer shows a resource, by the resource's name."""
     baseline: Outcome | None = None
     """What happens without the fix; None if that was not simulated."""
 
@@ -61,9 +68,9 @@ class Wording(Naming, dict=True):
         return str(self.source or "the pod")
 
     def amounts(self, resource: str, before: int, after: int) -> tuple[str, str]:
-        """Return an amount and its new value, in the answer's unit if that is exact."""
+        """Format an old and a new amount, in the answer's unit if the new one is exact in it."""
         unit = self.unit(resource) if self.unit else Unit.of(resource, before, [after])
-        if unit.number(after) != unit.number(after, needed=True):
+        if unit.number(after) != unit.number(after, needed=True):  # rounded down, and rounded up
             unit = Unit.of(resource, after, [before, 1])
         return unit.number(before, needed=True), unit.number(after)
 
@@ -87,6 +94,7 @@ class Cost(enum.IntEnum):
 
 
 NODE_OWNER: Final = "whoever runs the nodes"
+"""The person who must agree to an edit of nodes."""
 KUBELET: Final = "KubeletConfiguration"
 """The `kind` of the kubelet's configuration file. The API server has no such objects."""
 CLAIM_TEMPLATES: Final = "/spec/volumeClaimTemplates"
@@ -163,8 +171,8 @@ class Step(Record):
 
     @property
     def confirms_first(self) -> bool:
-        """Whether `confirm` comes first, as it does if `look_for` begins with a placeholder."""
-        placeholder = self.look_for.partition(":")[0]
+        """Whether `confirm` is run before `command`, as when it shows a placeholder's value."""
+        placeholder = self.look_for.partition(":")[0]  # as in "NEW_SIZE: the node count plus 1"
         return self.is_check_first or (placeholder.isupper() and placeholder in self.command)
 
     @property
@@ -198,9 +206,7 @@ class Step(Record):
 
 
 class Edit(Record):
-    """Base class of all edits.
-
-    Each subclass is one kind of edit, and its fields give the details.
+    """Base class of all edits. Each subclass is one kind of edit, and its fields give the details.
 
     A subclass sets `code`, `usual_kind` and `cost`. The code is public, and never changes.
     `message` is the text for programs, with full object names. People see `describe` and `proviso`
@@ -210,7 +216,7 @@ class Edit(Record):
     code: ClassVar[str]
     cost: ClassVar[Cost]
     usual_kind: ClassVar[RemedyKind]
-    """What the edit does, for the order of fixes. If that varies, it overrides `remedy`."""
+    """The kind of fix, for their order. A subclass whose kind varies overrides `remedy` too."""
     gives_up: ClassVar[bool] = False
     """Whether the edit completely removes one of the pod's placement rules."""
     needs_diff: ClassVar[bool] = False
@@ -218,19 +224,22 @@ class Edit(Record):
     changes_strategy: ClassVar[bool] = False
     """Whether the edit changes how many pods a rollout may stop at a time."""
     in_custom_resource: ClassVar[bool] = False
-    """Whether the edit changes an operator's custom resource itself, which that does not revert."""
+    """Whether the edit changes a custom resource itself, so that its operator won't revert it."""
     defeats_workload: ClassVar[bool] = False
     """Whether the workload no longer does its job afterwards, or its rollout never ends."""
     puts_back: ClassVar[bool] = False
     """Whether the edit gives fields of the template the values that they had before a change."""
     edits_kind: ClassVar[type[Object] | None] = None
-    """The kind of the limit that the edit raises. If a script writes one, the edit must follow."""
+    """The kind of object whose limit the edit raises, such as ResourceQuota; usually None.
+
+    If the user's script writes such an object, the edit has to be made after the script.
+    """
     since_minor: ClassVar[int] = 0
     """The first minor version of Kubernetes that has the edit's field by default."""
     shrinks_other: ClassVar[bool] = False
     """Whether the edit shrinks or stops another workload for good."""
     is_ask_obvious: ClassVar[bool] = False
-    """Whether the action shows who must agree, so that only --details has the Ask row."""
+    """Whether the action already shows who must agree, so that only --details prints `ask`."""
 
     @property
     def remedy(self) -> RemedyKind:
@@ -254,7 +263,7 @@ class Edit(Record):
 
     @property
     def corrects(self) -> bool:
-        """Whether the edit corrects a misspelling, which no other fix should then provide."""
+        """Whether the edit corrects a misspelling. Other fixes should then not work around it."""
         return False
 
     @property
@@ -264,7 +273,7 @@ class Edit(Record):
 
     @property
     def question(self) -> str:
-        """What to ask them, such as "whether n1 has a=b"; empty if they only have to agree."""
+        """What to ask the people in `ask`, such as "whether n1 has a=b"; empty to just agree."""
         return ""
 
     @property
@@ -277,11 +286,11 @@ class Edit(Record):
         return ()
 
     def milder(self) -> Iterable[Self]:
-        """Return the versions of the edit whose amount changes less, the mildest first."""
+        """Return versions of the edit that change its amount less, the smallest change first."""
         return ()
 
     def for_more(self, pods: int) -> Self:
-        """Return a version whose amount is enough for this many more pods, if any amount is."""
+        """Return the edit with an amount for this many more pods; unchanged if it has no amount."""
         return self
 
     @property
@@ -311,11 +320,11 @@ class Edit(Record):
         return ""
 
     def drawbacks(self, pod: Pod) -> Iterator[str]:
-        """Yield what the edit gives up for this pod. By default, `drawback` and its data."""
+        """Yield what the edit gives up for this pod: by default, `drawback` and `lost_data`."""
         return filter(None, [self.drawback, *self.lost_data(pod)])
 
     def open_proviso(self, wording: Wording) -> str:
-        """Return `proviso`, unless the pod shows that it holds."""
+        """Return `proviso`, or "" if the fix's pod shows that the proviso is met."""
         return self.proviso
 
     def lost_data(self, pod: Pod) -> Iterator[str]:
@@ -337,6 +346,7 @@ class Edit(Record):
         return ""
 
     def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
+        """Return the pod and the cluster as they are after the edit, for a simulation."""
         return pod, self.apply_to_cluster(cluster)
 
     def other_workloads(self, snapshot: Snapshot) -> Sequence[Workload]:
@@ -365,14 +375,18 @@ class Edit(Record):
         return None
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
+        """Return the instructions for making the edit. By default, they have no command."""
         return Step(self.code, self.message)
 
     def for_neighbour(self, snapshot: Snapshot) -> "tuple[Edit, Pod] | None":
-        """Return it as another workload's own edit, with one of its pods; None if it is none."""
+        """If the edit changes another workload, return it as that workload's own, with its pod.
+
+        Return None if the edit changes no other workload.
+        """
         return None
 
     def linked_step(self, pod: Pod, cluster: ClusterView) -> Step:
-        """Return the step with a reference to this edit, by which `advise` finds its field."""
+        """Return `step` with its field `edit` set, so that later stages know what it changes."""
         return replace(self.step(pod, cluster), edit=self)
 
     def patch_step(self, target: ObjectIdentity, patch: tuple[Operation, ...]) -> Step:
@@ -385,20 +399,24 @@ class Edit(Record):
         target = ObjectIdentity.of(workload)
         changed = self.apply_to_workload(workload)
         patch = json_patch(workload, changed)
+        # An Argo Rollout may take its template from another workload, which is then patched.
         if (source := workload.template_source) and changed.template != workload.template:
             target = ObjectIdentity(source.kind, workload.namespace, source.name)
             patch = json_patch(workload.template, changed.template, "/spec/template")
         patch = _guard_containers(patch, workload)
-        # Without a patch something else, such as an admission webhook, changes the pods.
-        in_strategy = any(each["path"].startswith("/spec/updateStrategy") for each in patch)
-        kind = workload.strategy_resource if in_strategy else ""
-        place = kind or target.kind, target.namespace, target.name
-        command = patch_command(*place, patch) if patch else ""
+        in_strategy = any(change["path"].startswith("/spec/updateStrategy") for change in patch)
+        strategy_resource = workload.strategy_resource if in_strategy else ""
+        kind = strategy_resource or target.kind
+        # Without a patch, the field is not in the template: a webhook, say, adds it to the pods.
+        command = patch_command(kind, target.namespace, target.name, patch) if patch else ""
         return Step(self.code, self.message, target, patch, command)
 
 
 class KeyedEdit(Edit):
-    """Base class of the edits whose message has a "namespace/name", which people see shortened."""
+    """Base class of the edits whose message names an object as "namespace/name".
+
+    People see the name without its namespace, if that is the namespace of the whole answer.
+    """
 
     def message_in(self, namespace: str) -> str:
         """Return the message, with names that omit this namespace."""
@@ -430,7 +448,7 @@ class AmountEdit(Edit):
 
     def milder(self: Any) -> list[Any]:
         amounts = round_amounts(self.resource, self.before, self.after)
-        return [replace(self, after=each) for each in amounts]
+        return [replace(self, after=amount) for amount in amounts]
 
 
 Edits = tuple[Edit, ...]
@@ -438,11 +456,12 @@ Edits = tuple[Edit, ...]
 
 def kind_of(edits: Edits) -> RemedyKind:
     """Return the kind of a fix, which is that of its least preferred edit."""
-    return max(edit.remedy for edit in [e for e in edits if not e.is_auxiliary] or edits)
+    deciding_edits = [edit for edit in edits if not edit.is_auxiliary] or edits
+    return max(edit.remedy for edit in deciding_edits)
 
 
 def are_supported(edits: Edits, snapshot: Snapshot) -> bool:
-    """Return whether the cluster has the edits' fields. It may be older than any replay."""
+    """Return whether the cluster's version of Kubernetes has the fields that the edits set."""
     return not any(is_older(snapshot.version, edit.since_minor) for edit in edits)
 
 
@@ -466,18 +485,17 @@ def _guard_containers(patch: Sequence[Operation], workload: Templated) -> tuple[
     The patch then fails if a container is no longer at the expected index.
     """
     spec = workload.template.spec
-    start = "/".join(("/spec", *workload.template_path, "spec"))
-    container = re.compile(rf"{start}/(containers|initContainers)/(\d+)")
+    spec_path = "/".join(("/spec", *workload.template_path, "spec"))
+    container_path = re.compile(rf"{spec_path}/(containers|initContainers)/(\d+)")
     lists = {"containers": spec.containers, "initContainers": spec.init_containers}
-    places = (operation.get(key, "") for operation in patch for key in ("from", "path"))
-    found = {
-        (match[1], int(match[2])): None for place in places if (match := container.match(place))
-    }
-    tests = (
-        {"op": "test", "path": f"{start}/{kind}/{number}/name", "value": lists[kind][number].name}
-        for kind, number in found
-        if number < len(lists[kind])
-    )
+    paths = (operation.get(key, "") for operation in patch for key in ("from", "path"))
+    matches = (container_path.match(path) for path in paths)
+    patched = dict.fromkeys((match[1], int(match[2])) for match in matches if match)
+    tests: list[Operation] = []
+    for field, index in patched:
+        if index < len(lists[field]):
+            name_path = f"{spec_path}/{field}/{index}/name"
+            tests.append({"op": "test", "path": name_path, "value": lists[field][index].name})
     return (*tests, *patch)
 
 
@@ -502,7 +520,10 @@ class PodEdit(Edit):
         return ""
 
     def unread_patch(self, original: Any, path: str) -> tuple[Operation, ...]:
-        """Return the patch of fields that kschedx does not read. `path` leads to the pod's spec."""
+        """Return the edit's patch of fields that kschedx's `Pod` type lacks; usually empty.
+
+        `original` is the object as it was read, and `path` is the JSON pointer to its pod spec.
+        """
         return ()
 
     def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
@@ -522,6 +543,8 @@ class PodEdit(Edit):
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         workload = template_owner(pod, cluster.snapshot)
         differences = TemplateDifferences.of(pod, cluster.snapshot)
+        # If the template is not newer than the pod, admission has made the differences between
+        # them. No patch of the template can change such a rule.
         by_admission = not differences.template_may_be_newer
         if workload and by_admission and differences.touched_by(pod, self.apply_to_pod(pod)):
             return Step(self.code, self.message, ObjectIdentity.of(workload))
@@ -549,10 +572,10 @@ class PodEdit(Edit):
         path = POD_SPEC_PATHS.get(target.kind)
         if path is None:
             return Step(self.code, self.message, target)
-        item = recreatable(target, pod, snapshot)
-        # The priority is computed from the class, and is in no manifest.
+        item = recreatable(target, pod, snapshot)  # None if recreating it could lose something
         job = snapshot.get(Job, f"{pod.namespace}/{target.name}")
         job = job if job and job.metadata.uid == target.uid else None
+        # The priority is computed from the class, and is in no manifest.
         written = Pod(spec=written_spec(item or job or pod)).with_spec(priority=None)
         patch = json_patch(written.spec, self.apply_to_pod(written).spec, path)
         patch = patch or self.unread_patch(item and snapshot.original(item), path)

@@ -1,4 +1,10 @@
-"""Edits of the ports that a pod takes on its node."""
+"""Edits for a pod that is Pending because its host port is taken on the nodes.
+
+They remove the port, choose another one, or take the pod off the host's network.
+
+An edit is one change within a fix (see `edit.py`). Its `apply...` methods make it in a simulation,
+`message` and `describe` put it in words, and `step` gives the user the command for it.
+"""
 
 from __future__ import annotations
 
@@ -10,10 +16,7 @@ from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import join_few_names, noun_and_names
 from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.api.pod import (
-    ContainerPort,
-    Pod,
-)
+from kschedx.model.api.pod import ContainerPort, Pod
 from kschedx.model.cluster.views import ClusterView
 
 
@@ -32,7 +35,7 @@ class DropHostPort(PodEdit):
         return f"remove host port {self.port}/{self.protocol}"
 
     def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
-        ports = noun_and_names("host port", [str(each.port) for each in (self, *others)])
+        ports = noun_and_names("host port", [str(edit.port) for edit in (self, *others)])
         return f"remove the {ports} from {wording.workload}"
 
     def apply_to_pod(self, pod: Pod) -> Pod:
@@ -70,11 +73,12 @@ class ChangeHostPort(PodEdit):
     def apply_to_pod(self, pod: Pod) -> Pod:
         def change(port: ContainerPort) -> ContainerPort:
             # On the host's network every port is a host port, also if a template does not say so.
-            on_host = port.container_port if pod.spec.host_network else port.host_port
-            if (on_host, port.protocol or "TCP") != (self.port, self.protocol):
+            port_on_host = port.container_port if pod.spec.host_network else port.host_port
+            if (port_on_host, port.protocol or "TCP") != (self.port, self.protocol):
                 return port
-            inside = self.new_port if pod.spec.host_network else port.container_port
-            return replace(port, container_port=inside, host_port=port.host_port and self.new_port)
+            container_port = self.new_port if pod.spec.host_network else port.container_port
+            host_port = port.host_port and self.new_port  # an unset host port stays unset
+            return replace(port, container_port=container_port, host_port=host_port)
 
         return pod.with_containers(
             lambda container: replace(container, ports=tuple(map(change, container.ports)))
@@ -101,8 +105,9 @@ class LeaveHostNetwork(PodEdit):
         return f"turn off hostNetwork in {wording.workload} and remove its host ports"
 
     def apply_to_pod(self, pod: Pod) -> Pod:
-        without = pod.with_spec(host_network=False)
+        # With hostNetwork, the API server has set a host port for every port of the pod.
+        edited = pod.with_spec(host_network=False)
         for container in (*pod.spec.containers, *pod.spec.init_containers):
             for port in container.ports:
-                without = DropHostPort(port.host_port, port.protocol or "TCP").apply_to_pod(without)
-        return without
+                edited = DropHostPort(port.host_port, port.protocol or "TCP").apply_to_pod(edited)
+        return edited

@@ -1,4 +1,9 @@
-"""The edit for advice that cannot be simulated, such as installing a driver."""
+"""Advice that cannot be simulated, such as installing a driver or reading a log.
+
+Most edits of a fix are tested on a copy of the cluster. A `ManualStep` is an edit that only has
+words and perhaps a command, and the answer marks its result as "not simulated". Despite its name,
+it is not a `Step`: that is the instruction which any edit, also this one, gives to the user.
+"""
 
 from typing import ClassVar, Final, Self
 
@@ -38,16 +43,17 @@ class ManualStep(Edit):
     result: str = ""
     """What the step should achieve, such as "the claim gets a volume"."""
     remedy: RemedyKind = RemedyKind.REPAIR_COMPONENT
+    """The kind of fix, which decides its place in the list of fixes."""
     repairs_cause: bool = False
-    """Whether it addresses the cause in the headline, although its kind is no repair."""
+    """Whether the step removes the diagnosed cause, although `remedy` is not a kind of repair."""
     is_guess: bool = False
-    """Whether nothing proves that it repairs the cause."""
+    """Whether nothing proves that the step repairs the cause."""
     edits: Edits = ()
-    """The change as edits, which give its patch. If a replay confirms them, that fix is shown."""
+    """The same change as edits, for its patch. If a simulation confirms them, they are used."""
     changes: bool = True
     """Whether the step changes something. Waiting or reading a log does not."""
     always: bool = False
-    """Whether a step that only reads is kept although a lead already says where to look."""
+    """Whether to keep a step that only reads, even if the diagnosis already says where to look."""
     follows: bool = False
     """Whether the step is needed as well as the one before it, and so is no alternative."""
     in_template: bool = False
@@ -59,7 +65,7 @@ class ManualStep(Edit):
     prefers_anti_affinity: bool = False
     """Whether the step makes the pod's required anti-affinity preferred."""
     saves_input: bool = False
-    """Whether the step only saves objects that kschedx has not read."""
+    """Whether the step only tells the user to save objects that kschedx has not read."""
     deleted_pods: tuple[str, ...] = ()
     """The pods that `command` deletes, as "namespace/name"."""
     why_untested: str = ""
@@ -67,13 +73,15 @@ class ManualStep(Edit):
     until: str = ""
     """What a person must do before `command` is safe, such as "until the owner has agreed"."""
     loses_data: bool = False
-    """Whether the step deletes data. Its fix has no command, as a pasted one must lose none."""
+    """Whether the step deletes data. No command is then printed, because users paste commands."""
 
     @property
     def removes_cause(self) -> bool:
-        """Whether the step counts as reaching the goal, although it is not simulated."""
-        acts = self.changes or self.remedy is RemedyKind.WAIT
-        return not self.is_guess and (self.repairs_cause or (acts and self.remedy.is_repair))
+        """Whether the step counts as solving the problem, although it is not simulated."""
+        if self.is_guess:
+            return False
+        has_effect = self.changes or self.remedy is RemedyKind.WAIT
+        return self.repairs_cause or (has_effect and self.remedy.is_repair)
 
     @property
     def message(self) -> str:
@@ -103,12 +111,12 @@ class ManualStep(Edit):
         return replace(self, confirm=check.command, look_for=check.look_for)
 
     def after(self, until: str, command: str) -> Self:
-        """Return the step with a command that has to wait for a person."""
+        """Return the step with a `command` that has to wait for the condition `until`."""
         return replace(self, until=until, command=command)
 
     @property
     def all_instructions(self) -> tuple[Step, ...]:
-        """The step's commands, behind what they have to wait for."""
+        """`instructions`, preceded by a step that waits if the command has a condition `until`."""
         if not (self.until and self.command):
             return (self.instructions,)
         wait = waiting_step(f"wait {self.until}", self.until)
@@ -119,8 +127,9 @@ class ManualStep(Edit):
 
     @property
     def instructions(self) -> Step:
-        """The step's commands, which depend on no pod."""
-        if not (self.changes or self.confirm):  # a step's `command` always changes something
+        """The `Step` with the commands. Unlike that of other edits, it depends on no pod."""
+        if not (self.changes or self.confirm):
+            # `Step.command` is only for changes, so a command that only reads becomes `confirm`.
             return Step(self.code, self.message, confirm=self.command, look_for=self.look_for)
         return Step(
             self.code,
@@ -142,14 +151,19 @@ class WorkAroundRefusal(ManualStep):
     """The commands after which the API server accepts a manifest. They are simulated as a whole."""
 
     is_for_pod: bool = False
+    """Whether the refused object is a Pod, and not a workload."""
 
 
 def waiting_step(message: str, until: str) -> Step:
-    """Return a step for a person that the next command needs, and so ends a Run row."""
+    """Return a step without a command, which a person must do before the next command is run.
+
+    `message` says what to do, and `until` is the same as a clause that begins with "until".
+    """
     return Step(ManualStep.code, message, wait=until)
 
 
 APPLY: Final = waiting_step("apply the manifests", "until you have applied the manifests")
+"""The step in which the user applies the edited manifests."""
 
 
 def reading_step(action: str, command: str = "", *notes: Row, look_for: str = "") -> ManualStep:

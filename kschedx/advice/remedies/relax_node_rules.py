@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final
 
 from kschedx.advice.candidate import Candidate
-from kschedx.advice.edits.added_nodes import AcceptNewPool
+from kschedx.advice.edits.accept_new_pool import AcceptNewPool
 from kschedx.advice.edits.corrections import SelectOtherValue
 from kschedx.advice.edits.edit import Edit, Edits
 from kschedx.advice.edits.nodes import LabelNode
