@@ -1,6 +1,8 @@
-"""SimulatedAdmission: the API server's admission of the objects that a simulation creates.
+"""The API server's admission of the pods and claims that a simulation creates.
 
-New pods and claims get UIDs and defaults. The reasons to refuse a pod come from
+When a simulated controller creates a pod, this module gives it a UID and its defaults, and decides
+whether the API server refuses it, for example because of a ResourceQuota. A rollout creates many
+equal pods, so most results are cached. The reasons to refuse a pod come from
 `model/cluster/pod_creation.py`, `model/cluster/quotas.py` and `replay/simulate/refusals.py`.
 """
 
@@ -28,7 +30,11 @@ from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.initial_state import SIMULATED_UID_PREFIX, InitialState
 from kschedx.replay.simulate.store import ObjectStore
 
-_REPLICAS_PER_SUM: Final = 16
+_REPLICAS_PER_QUOTA_CHECK: Final = 16
+"""The number of equal pods for which the quota is checked at once.
+
+Each check sums up all pods of the namespace, which is too slow to repeat for every replica.
+"""
 
 
 class SimulatedAdmission:
@@ -41,7 +47,12 @@ class SimulatedAdmission:
         store: ObjectStore,
         not_checked: dict[str, str],
     ) -> None:
-        """`not_checked` gets the reason if a new pod's priority or admission is unknown."""
+        """Set up admission for one simulation.
+
+        `not_checked` is the simulation's map from a pod or workload to the reason why its result is
+        unknown. This class adds an entry if it cannot tell a pod's priority, or whether the pod is
+        refused.
+        """
         self._server = plane.server
         self._refusals = plane.refusals
         self._serial = initial.last_serial
@@ -51,17 +62,23 @@ class SimulatedAdmission:
         self.follow(initial.snapshot)
 
     def follow(self, snapshot: Snapshot) -> None:
-        """Admit by the quotas, LimitRanges and classes of this snapshot from now on."""
+        """From now on, use the quotas, LimitRanges and classes of this snapshot."""
         self._snapshot = snapshot
         self.rules = Admission(snapshot, self._server)
         self._next_pod_of = cached_for_last(partial(next_pod_of, admission=self.rules))
-        self._accepted: dict[object, Workload] = {}
-        """The workloads with a revision whose pods are accepted, by that revision."""
-        self._admitted = self._initial.admitted if snapshot is self._initial.snapshot else {}
+        self._accepted_revisions: dict[object, Workload] = {}
+        """The revisions whose pods are known to pass admission, apart from quotas.
+
+        A key contains the `id` of a workload. The value keeps that workload alive, so that no other
+        object gets the same `id`.
+        """
+        self._last_admitted = self._initial.admitted if snapshot is self._initial.snapshot else {}
+        """For each controller, the spec and metadata of its last new pod, and the admitted pod."""
         self._within_quota: dict[str, tuple[PodSpec, int]] = {}
         """For each namespace, the spec of its last new pod, and how many more certainly fit."""
 
     def next_serial(self) -> int:
+        """Return a number that this simulation has not used yet, such as for a UID."""
         self._serial += 1
         return self._serial
 
@@ -73,41 +90,53 @@ class SimulatedAdmission:
         return self._next_pod_of(item)
 
     def admit_replica(self, pod: Pod) -> Pod:
-        """Like `admit_pod`. The replicas of a template differ only in their names and ages."""
+        """Return a controller's new pod as the API server would store it.
+
+        This is a faster `admit_pod`: the replicas of a template differ only in name and creation
+        time, so the result for the controller's previous pod is reused.
+        """
         metadata = pod.metadata
-        made_from = pod.spec, replace(metadata, name="", creation_timestamp=None)
-        owner = pod.namespace, metadata.owner_references[0].name
-        known = self._admitted.get(owner)
-        if known is None or known[0] != made_from:
-            stored = self.admit_pod(pod)
-            if stored.key not in self._not_checked:
-                self._admitted[owner] = made_from, stored
-            return stored
-        name = metadata.name
-        time = metadata.creation_timestamp
-        uid = self._next_uid()
-        metadata = replace(known[1].metadata, name=name, uid=uid, creation_timestamp=time)
-        return replace(known[1], metadata=metadata)
+        content = pod.spec, replace(metadata, name="", creation_timestamp=None)
+        controller_key = pod.namespace, metadata.owner_references[0].name
+        if cached := self._last_admitted.get(controller_key):
+            previous_content, previous_pod = cached
+            if previous_content == content:
+                new_metadata = replace(
+                    previous_pod.metadata,
+                    name=metadata.name,
+                    uid=self._next_uid(),
+                    creation_timestamp=metadata.creation_timestamp,
+                )
+                return replace(previous_pod, metadata=new_metadata)
+
+        admitted = self.admit_pod(pod)
+        # A pod with an unknown priority is not reused, so that each replica is marked as unknown.
+        if admitted.key not in self._not_checked:
+            self._last_admitted[controller_key] = content, admitted
+        return admitted
 
     def admit_pod(self, pod: Pod, *, is_copy: bool = False) -> Pod:
         """Return the pod as the API server would store it, with its uid, defaults and additions.
 
-        If no PriorityClasses were read, the priority and preemption policy are copied from another
-        pod of its class.
+        Set `is_copy` for a copy of an existing pod, which webhooks have changed already. If no
+        PriorityClasses were read, the priority and preemption policy are copied from another pod of
+        the same class.
         """
         admit = admit_copy if is_copy else admit_pod
         stored = admit(pod, self.rules, self._next_uid())
-        name = stored.spec.priority_class_name
-        is_known = name in SYSTEM_PRIORITIES or name in self._snapshot.all(PriorityClass)
-        if not name or is_known or self._snapshot.read(PriorityClass):
+        class_name = stored.spec.priority_class_name
+        is_class_known = class_name in SYSTEM_PRIORITIES or class_name in self._snapshot.all(
+            PriorityClass
+        )
+        if not class_name or is_class_known or self._snapshot.read(PriorityClass):
             return stored
-        for other in self._snapshot.all(Pod).values():
-            spec = other.spec
-            if spec.priority_class_name == name and spec.priority is not None:
+        for other_pod in self._snapshot.all(Pod).values():
+            spec = other_pod.spec
+            if spec.priority_class_name == class_name and spec.priority is not None:
                 return stored.with_spec(
                     priority=spec.priority, preemption_policy=spec.preemption_policy
                 )
-        self._not_checked[stored.key] = Unknown.NOT_READ.of("PriorityClass", name)
+        self._not_checked[stored.key] = Unknown.NOT_READ.of("PriorityClass", class_name)
         return stored
 
     def admit_claim(self, claim: PersistentVolumeClaim, timestamp: str) -> PersistentVolumeClaim:
@@ -118,47 +147,62 @@ class SimulatedAdmission:
         return self.rules.claim(replace(claim, metadata=metadata, status=status))
 
     def refusal(self, pod: PodView, owner: Owner | None) -> CreationRefusal | None:
-        """Return the first reason why the API server refuses a new pod, if there is one."""
-        item = self._store.workloads.get(owner) if owner is not None else None
-        if item is not None and item.holds_one_revision:
-            item = self._store.workloads.get(self._store.top_owner(Owner.of(item)))
-        revision = owner, id(item), pod.pod.labels.get(REVISION_LABEL)
-        if revision not in self._accepted:
-            source = pod.pod if item is None else self._source_of(pod.pod, item)
-            reporter = Owner.of(item or pod.pod)
+        """Return the first reason why the API server refuses a new pod; None if it is accepted.
+
+        `owner` is the pod's controller. A refusal that is not certain lets the pod pass, and marks
+        the result for its workload as unknown.
+        """
+        workload = self._store.workloads.get(owner) if owner is not None else None
+        if workload is not None and workload.holds_one_revision:
+            # Go from a ReplicaSet to its Deployment.
+            workload = self._store.workloads.get(self._store.top_owner(Owner.of(workload)))
+        revision_key = owner, id(workload), pod.pod.labels.get(REVISION_LABEL)
+        if revision_key not in self._accepted_revisions:
+            source = pod.pod if workload is None else self._source_of(pod.pod, workload)
+            reporter = Owner.of(workload or pod.pod)
             for refusal in self._refusals.of_pod(pod.pod, source, reporter, self.rules):
                 if refusal.is_certain:
                     return refusal
                 self._not_checked[str(reporter)] = refusal.doubt
-            if item is not None and len(item.templates) == 1:
-                self._accepted[revision] = item
-        return None if self._has_quota_left(pod) else self.quota_refusal(pod)
+            # With several templates, one accepted pod says nothing about the other pods.
+            if workload is not None and len(workload.templates) == 1:
+                self._accepted_revisions[revision_key] = workload
+        return None if self._use_checked_quota(pod) else self.quota_refusal(pod)
 
-    def _has_quota_left(self, pod: PodView) -> bool:
-        """Return whether an earlier sum of the namespace's pods has left room for this replica."""
-        spec, left = self._within_quota.get(pod.namespace, (None, 0))
-        if spec is not pod.pod.spec:
-            left = 0
-        elif not left and self.quota_refusal(pod, beside=_REPLICAS_PER_SUM) is None:
-            left = _REPLICAS_PER_SUM
-        self._within_quota[pod.namespace] = pod.pod.spec, max(left - 1, 0)
-        return left > 0
+    def _use_checked_quota(self, pod: PodView) -> bool:
+        """Count the pod against quota that was checked in advance for a series of equal pods.
 
-    def _source_of(self, pod: Pod, item: Workload) -> Object:
+        Return True if the pod certainly fits the quota, and False if it needs a check of its own.
+        """
+        previous_spec, free_slots = self._within_quota.get(pod.namespace, (None, 0))
+        if previous_spec is not pod.pod.spec:
+            free_slots = 0
+        elif not free_slots and self.quota_refusal(pod, beside=_REPLICAS_PER_QUOTA_CHECK) is None:
+            free_slots = _REPLICAS_PER_QUOTA_CHECK
+        self._within_quota[pod.namespace] = pod.pod.spec, max(free_slots - 1, 0)
+        return free_slots > 0
+
+    def _source_of(self, pod: Pod, workload: Workload) -> Object:
         """Return the older revision that the pod is made from, or else its workload."""
-        revisions = revisions_of(item, self._snapshot)
-        is_newest = revisions and template_of_revision(revisions[0]) == item.template
-        older = revisions[1:] if is_newest else revisions
-        return next((revision for revision in older if is_of_revision(pod, revision)), item)
+        revisions = revisions_of(workload, self._snapshot)
+        newest_is_current = revisions and template_of_revision(revisions[0]) == workload.template
+        older_revisions = revisions[1:] if newest_is_current else revisions
+        return next(
+            (revision for revision in older_revisions if is_of_revision(pod, revision)), workload
+        )
 
     def quota_refusal(self, pod: PodView, beside: int = 0) -> QuotaRefusal | None:
-        """Return the first quota that forbids the pod, after `beside` more like it."""
+        """Return the refusal by the first ResourceQuota that forbids the pod; None if none does.
+
+        `beside` is the number of copies of the pod that are assumed to be created before it.
+        """
         if not (quotas := self._snapshot.in_namespace(ResourceQuota, pod.namespace)):
             return None
         # A deleted pod that has stopped is removed before its controller tries again.
         stored = self._store.pods.in_namespace(pod.namespace)
         pods = [live for live in stored if not (live.terminal and live.terminating)]
-        # A pod that never stops is overdue sooner or later.
+        # A quota no longer charges for the resources of a finished pod, nor for those of a deleted
+        # pod whose grace period is over. A pod that never stops gets there sooner or later.
         idle = {live.key for live in pods if live.terminal or (live.stuck and live.terminating)}
-        others = [live.view for live in pods] + [pod] * beside
-        return next(quota_refusals(pod, quotas.values(), others, idle=idle), None)
+        other_pods = [live.view for live in pods] + [pod] * beside
+        return next(quota_refusals(pod, quotas.values(), other_pods, idle=idle), None)

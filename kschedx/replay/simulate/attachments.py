@@ -1,4 +1,8 @@
-"""Attachments: where volumes are attached during a simulation, and which pods wait for them.
+"""Tracks where volumes are attached during a simulation, and which pods wait for them.
+
+Many disks can be attached to only one node at a time. If a rollout puts the new pod on another node
+while the old pod still runs, the new pod cannot start (a Multi-Attach error) until the old one has
+released the volume.
 
 Upstream: pkg/controller/volume/attachdetach/reconciler/reconciler.go (v1.35.4).
 Differences: attaching and detaching take no time. A volume is detached from a node as soon as no
@@ -21,11 +25,12 @@ class Attachments:
     """Volumes that can be attached to only one node at a time, and the pods that use them."""
 
     def __init__(self, initial: Mapping[str, Attached]) -> None:
+        """`initial` has the attachments at the start, by volume name. It is never modified."""
         self._initial = initial
         self._attached = dict(initial)
 
-    def _writable(self, volume: str) -> Attached | None:
-        """Return the record of where a volume is attached, so that the caller can modify it.
+    def _writable_attachment(self, volume: str) -> Attached | None:
+        """Return a modifiable record of where a volume is attached; None if it is not attached.
 
         A record that is shared with other simulations is copied first.
         """
@@ -42,7 +47,7 @@ class Attachments:
         """
         node = pod.spec.node_name
         for disk in disks_of(pod, snapshot):
-            attachment = self._writable(disk.volume)
+            attachment = self._writable_attachment(disk.volume)
             if attachment is None:
                 attachment = self._attached[disk.volume] = Attached(node, {})
             attachment.users.setdefault(node, {})[pod.key] = None
@@ -53,24 +58,28 @@ class Attachments:
         return tuple(attached_elsewhere(pod, snapshot, self._attached))
 
     def detach(self, pod: Pod, snapshot: Snapshot, choose: Callable[[int], int]) -> tuple[str, ...]:
-        """Release a pod's volumes, and return the keys of the waiting pods that now get one.
+        """Release a pod's volumes, and return the keys of the waiting pods that now get a volume.
 
-        If several nodes wait for the same volume, `choose` picks the node that gets it.
+        If several nodes wait for the same volume, `choose` gets their number, and returns the index
+        of the node that gets the volume.
         """
-        served: dict[str, None] = {}
+        unblocked_pods: dict[str, None] = {}
         for disk in disks_of(pod, snapshot):
-            if (attachment := self._writable(disk.volume)) is None:
+            if (attachment := self._writable_attachment(disk.volume)) is None:
                 continue
             users_on_node = attachment.users.get(pod.spec.node_name, {})
             users_on_node.pop(pod.key, None)
             if users_on_node:
                 continue
             attachment.users.pop(pod.spec.node_name, None)
-            waiting = sorted(attachment.users)
-            if not waiting:
+            remaining_nodes = sorted(attachment.users)
+            if not remaining_nodes:
                 del self._attached[disk.volume]
             elif attachment.node not in attachment.users:
-                node = waiting[choose(len(waiting)) if len(waiting) > 1 else 0]
+                # The node that held the volume no longer needs it, so a waiting node gets it.
+                node = remaining_nodes[
+                    choose(len(remaining_nodes)) if len(remaining_nodes) > 1 else 0
+                ]
                 self._attached[disk.volume] = Attached(node, attachment.users)
-                served |= attachment.users[node]
-        return tuple(served)
+                unblocked_pods |= attachment.users[node]
+        return tuple(unblocked_pods)

@@ -1,5 +1,11 @@
 """The simulated autoscaler loop, which adds nodes for pods that fit no existing node.
 
+A rollout or a drain may finish only because Karpenter or Cluster Autoscaler adds a node.
+`AutoscalerLoop` asks a model of the autoscaler (`replay/autoscalers/`) which nodes it would order,
+and lets them join after their start time. The functions above it ask the same model about the pods
+that are still Pending when a simulation ends. Where the model cannot tell, the pod is marked as
+"not checked", which means that its result is unknown.
+
 Upstream: both Karpenter and Cluster Autoscaler look at unschedulable pods every 10 seconds.
 Differences: every new node starts successfully, unless the snapshot shows that earlier ones failed
 to start. A broken autoscaler adds none. Nodes are never removed.
@@ -7,7 +13,7 @@ to start. A broken autoscaler adds none. Nodes are never removed.
 
 from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, Sequence
 from functools import cache, partial
-from itertools import filterfalse, islice
+from itertools import filterfalse
 from typing import Final
 
 from kschedx.base.caching import cached_by_identity
@@ -53,7 +59,7 @@ from kschedx.replay.simulate.world import World
 SCAN_SECONDS: Final = 10
 _MAX_CACHED_SPECS: Final = 4096
 MAX_NODES_FOR_ONE_POD: Final = 3
-"""Maximum number of nodes that the autoscaler adds for one pod, and that stay unused.
+"""Maximum number of unused nodes that the autoscaler adds for one pod.
 
 If the pod is still pending after that, the scheduler and the autoscaler evidently disagree about
 which nodes suit it. The pod is then reported as not checked.
@@ -67,48 +73,51 @@ def cluster_now(world: World) -> ClusterView:
     return world.cluster.with_snapshot(snapshot)
 
 
-_Model = Callable[[], Autoscaler | None]
+_ModelFactory = Callable[[], Autoscaler | None]
+"""A function that returns the autoscaler's model, or None if the cluster has no autoscaler."""
 
 
-def model_now(world: World, pods: Sequence[LivePod] = ()) -> _Model:
-    """Return a function that creates the autoscaler's model for the present cluster, once.
+def model_now(world: World, pods: Sequence[LivePod] = ()) -> _ModelFactory:
+    """Return a function that builds the autoscaler's model of the present cluster on first use.
 
-    The questions about the Pending ones of `pods` then share one pass of the autoscaler.
+    Those of `pods` that the scheduler has rejected are marked as unschedulable in the model, so
+    that one pass of the autoscaler answers the questions about all of them.
     """
 
     def create() -> Autoscaler | None:
         if world.autoscaling is None:
             return None
-        failed = (live.pod for live in pods if not live.node and live.key in world.last_failures)
-        cluster = cluster_now(world).with_objects(list(map(mark_unschedulable, failed)))
+        rejected = (live.pod for live in pods if not live.node and live.key in world.last_failures)
+        cluster = cluster_now(world).with_objects(list(map(mark_unschedulable, rejected)))
         return world.autoscaling.of(cluster)
 
     return cache(create)
 
 
 def mark_unknown_scale_ups(world: World, pods: Iterable[LivePod]) -> None:
-    """Mark a pending pod as "not checked" if the autoscaler's decision for it is unknown."""
+    """Mark as "not checked" each of `pods` whose fate depends on an unknown autoscaler decision."""
     if world.autoscaling is None:
         return
     pods = list(pods)
-    by_owner = dict[object, ScaleUp | None]()
+    answers = dict[object, ScaleUp | None]()
     model = model_now(world, pods)
     for live in pods:
         if group := _unknown_group_that_matters(world, live):
             world.not_checked.setdefault(live.key, Unknown.EMPTY_GROUP.of(group))
-        if not (
-            live.node or live.terminal or live.key in world.not_checked or _is_doomed(world, live)
-        ):
-            key = (live.owner, live.revision) if live.owner is not None else live.key
-            if key not in by_owner:
-                by_owner[key] = unknown_scale_up(world, live.view, model)
-            if (answer := by_owner[key]) is not None:
-                world.not_checked[live.key] = Unknown.SCALE_UP.of(answer.autoscaler)
-                world.unknown_scale_ups[live.key] = answer
+        if live.node or live.terminal or live.key in world.not_checked:
+            continue
+        if _has_disk_on_failed_node(world, live):  # no new node would help the pod
+            continue
+        # The pods of one controller and revision get the same answer.
+        key = (live.owner, live.revision) if live.owner is not None else live.key
+        if key not in answers:
+            answers[key] = unknown_scale_up(world, live.view, model)
+        if (answer := answers[key]) is not None:
+            world.not_checked[live.key] = Unknown.SCALE_UP.of(answer.autoscaler)
+            world.unknown_scale_ups[live.key] = answer
 
 
-def _is_doomed(world: World, live: LivePod) -> bool:
-    """Return whether no new node helps a pod, as a failed one has its disk."""
+def _has_disk_on_failed_node(world: World, live: LivePod) -> bool:
     if not world.failed_nodes:
         return False
     disks = world.attachments.attached_elsewhere(live.pod, world.snapshot)
@@ -116,43 +125,58 @@ def _is_doomed(world: World, live: LivePod) -> bool:
 
 
 def _unknown_group_that_matters(world: World, live: LivePod) -> str:
-    """Return an unknown node group that could change whether the pod gets a node; else "".
+    """Return the name of an unknown node group that could change the pod's fate; "" if none.
 
-    It may take the pods that keep this one off a new node, or those that its node came for.
+    A node group is unknown if it has no node that shows what its new nodes would be like. The real
+    Cluster Autoscaler may grow such a group instead of the one that grew in the simulation.
     """
-    owner = world.store.workload_of(live)
-    ordered = world.ordered_for
-    if live.node:  # only an expendable pod gets no node of its own
+    workload = world.store.workload_of(live)
+    if live.node:
+        # An expendable pod gets no node of its own. If it runs on a node that was ordered for
+        # other pods, that node may never come.
         is_expendable = live.view.priority < EXPENDABLE_PRIORITY_CUTOFF
-        return ordered.get(live.node, ("", ()))[0] if is_expendable else ""
-    for name, (group, owners) in ordered.items():
-        node = world.cache.node(name)
-        if group and node and owners != {owner} and may_run_on(live.view, node):
+        if not is_expendable:
+            return ""
+        group, _ = world.ordered_for.get(live.node, ("", ()))
+        return group
+    # If other workloads go to the unknown group, this pod may get the node that they took.
+    for node_name, (group, served_workloads) in world.ordered_for.items():
+        node = world.cache.node(node_name)
+        if group and node and served_workloads != {workload} and may_run_on(live.view, node):
             return group
     return ""
 
 
-def unknown_scale_up(world: World, pod: PodView, model: _Model | None = None) -> ScaleUp | None:
-    """Return the autoscaler's answer for a pod that fits no node, if that answer is open."""
+def unknown_scale_up(
+    world: World, pod: PodView, model: _ModelFactory | None = None
+) -> ScaleUp | None:
+    """Return the autoscaler's answer for a pod if it is unknown whether a node is added.
+
+    Return None if the decision is known, or if the pod is not waiting for a new node, for example
+    because it fits an existing one. `model` is a result of `model_now` to reuse.
+    """
     scheduler = world.scheduler
     if world.autoscaling is None or scheduler.hold_verdict(pod, world.cluster) is not None:
         return None
     attempt = scheduler.place(pod, world.cluster)
+    # The pod fits a node already, or it fails before the scheduler looks at any node.
     if attempt.winners or attempt.prefilter is not None or attempt.error:
         return None
+    # `model_now` marks rejected pods as unschedulable, so ask about the pod in the same form.
     is_marked = model is not None and pod.key in world.last_failures
-    asked = mark_unschedulable(pod.pod) if is_marked else pod.pod
+    asked_pod = mark_unschedulable(pod.pod) if is_marked else pod.pod
     model = model or model_now(world)
-    if (autoscaler := model()) is None or autoscaler.plans_node_for(asked):
+    if (autoscaler := model()) is None or autoscaler.plans_node_for(asked_pod):
         return None
-    answer = scale_up(world, asked, model)
+    answer = scale_up(world, asked_pod, model)
     return answer if answer is not None and answer.undecided else None
 
 
-def scale_up(world: World, pod: Pod, model: _Model | None = None) -> ScaleUp | None:
-    """Return the autoscaler's decision for a pod that fits no node.
+def scale_up(world: World, pod: Pod, model: _ModelFactory | None = None) -> ScaleUp | None:
+    """Return the autoscaler's decision for a pod that fits no node; None without an autoscaler.
 
-    Returns None if the cluster has no autoscaler. Questions about one moment can share a `model`.
+    If the autoscaler itself is broken or has stopped, the answer's `trouble` says so. `model` is a
+    result of `model_now` to reuse.
     """
     autoscaler = (model or model_now(world))()
     if autoscaler is None:
@@ -164,6 +188,7 @@ def scale_up(world: World, pod: Pod, model: _Model | None = None) -> ScaleUp | N
     failure = autoscaler_failure(world, answer.autoscaler, pod)
     if failure is None or not failure.is_certain:
         return answer
+    # `state` continues a sentence about the autoscaler. Without it, the whole message is quoted.
     why = Why.BROKEN if failure.state else Why.QUOTED
     return replace(answer, trouble=why.of(text=failure.state or failure.message))
 
@@ -171,15 +196,25 @@ def scale_up(world: World, pod: Pod, model: _Model | None = None) -> ScaleUp | N
 def _least_favourable_first(
     world: World, plans: Sequence[Sequence[AddedNode]], waiting: Mapping[str, LivePod]
 ) -> Sequence[Sequence[AddedNode]]:
-    """Sort the plans by the pods under test that they serve, then by the nodes that these lose."""
-    own = {k: live for k, live in waiting.items() if world.store.workload_of(live) in world.watched}
-    one_of_each = {live.owner: live.view for live in own.values()}.values()
+    """Sort the autoscaler's possible plans, the worst for the workloads under test first.
 
-    def merit(plan: Sequence[AddedNode]) -> tuple[int, int]:
-        usable = (any(may_run_on(pod, NodeView(each.node)) for pod in one_of_each) for each in plan)
-        return sum(key in own for each in plan for key in each.pods), -sum(usable)
+    A plan is worse if it serves fewer of their pods. Among equal plans, it is worse if more of its
+    nodes could have run those pods.
+    """
+    tested_pods = {
+        key: live for key, live in waiting.items() if world.store.workload_of(live) in world.watched
+    }
+    one_pod_per_owner = {live.owner: live.view for live in tested_pods.values()}.values()
 
-    return sorted(plans, key=merit) if plans[1:] else plans
+    def suits_tested_pod(added: AddedNode) -> bool:
+        return any(may_run_on(pod, NodeView(added.node)) for pod in one_pod_per_owner)
+
+    def benefit(plan: Sequence[AddedNode]) -> tuple[int, int]:
+        served_pods = sum(key in tested_pods for added in plan for key in added.pods)
+        suitable_nodes = sum(map(suits_tested_pod, plan))
+        return served_pods, -suitable_nodes
+
+    return sorted(plans, key=benefit) if len(plans) > 1 else plans
 
 
 def autoscaler_of_node(node: Node) -> str:
@@ -187,8 +222,12 @@ def autoscaler_of_node(node: Node) -> str:
     return KARPENTER if NODE_POOL in node.labels else CLUSTER_AUTOSCALER
 
 
-def _is_no_better(now: Snapshot, before: Snapshot) -> bool:
-    """Return whether no change since `before` can make an autoscaler add a node for an old pod."""
+def _cannot_help_hopeless_pods(now: Snapshot, before: Snapshot) -> bool:
+    """Return whether a pod that could get no new node in `before` can get none `now` either.
+
+    That is certain if, apart from pods, budgets and CSINodes, the only changes are new nodes and
+    additional taints on existing nodes.
+    """
     for kind in now.objects.keys() - {Pod, PodDisruptionBudget, CSINode}:
         for key in before.changed_keys(kind, now):
             old = before.get(kind, key)
@@ -202,13 +241,13 @@ def _is_no_better(now: Snapshot, before: Snapshot) -> bool:
     return True
 
 
-class _Chances(Record):
-    """Whether pods may get a new node, while the nodes and claims are those of `snapshot`."""
+class _EligibilityCache(Record):
+    """Which pods may get a new node, as long as the nodes and claims are those of `snapshot`."""
 
     snapshot: Snapshot
     model: Autoscaler
     by_pod: dict[Hashable, bool]
-    """The answers, for all pods that are alike."""
+    """The results of `Autoscaler.may_add_for`. Equal replicas of a controller share one key."""
 
 
 class AutoscalerLoop:
@@ -219,17 +258,21 @@ class AutoscalerLoop:
         self._autoscaling = autoscaling
         self._starting_nodes: dict[str, AddedNode] = {}
         """The nodes that were ordered and have not yet joined the cluster, by name."""
-        self._ordered: dict[str, list[str]] = {}
+        self._nodes_by_pod_uid: dict[str, list[str]] = {}
         """The nodes that were ordered for each pod, by the pod's uid."""
         self._stranded: set[str] = set()
-        """The pods whose spread rules ask for a node in a lost zone. No later scan helps them."""
+        """The pods whose spread rules ask for a node in a failed zone. No later scan helps them."""
         self._unqueued: list[str] = []
+        """The stranded pods that were taken out of the scheduling queue, and await a last try."""
         self.nodes_ordered = 0
-        self._chances: _Chances | None = None
-        self._outside = cached_by_identity(self._outside_lost_zones, _MAX_CACHED_SPECS)
+        self._eligibility: _EligibilityCache | None = None
+        self._cached_spec_outside_lost_zones = cached_by_identity(
+            self._spec_outside_lost_zones, _MAX_CACHED_SPECS
+        )
         self._scan_planned = False
         self._last_synced: tuple[Snapshot, object] | None = None
-        self._seen: tuple[object, Seconds] = ((), -1)
+        """The snapshot and the state of the pods at the previous `sync`; None after a scan."""
+        self._state_at_last_scan: tuple[object, Seconds] = ((), -1)
         """The pending pods and the time of the cluster's latest change, as of the last scan.
 
         No new scan is planned until one of the two changes.
@@ -239,87 +282,125 @@ class AutoscalerLoop:
         """Plan a scan of the pending pods, unless nothing has changed since the last scan."""
         if self._unqueued and self._world.is_idle:
             self._world.event_queue.add(self._world.now, AUTOSCALER, self._retry_stranded)
-        if self._scan_planned or not self._world.cache.waiting or self._is_as_last_time():
+        if (
+            self._scan_planned
+            or not self._world.cache.waiting
+            or self._is_unchanged_since_last_sync()
+        ):
             return
-        waiting = self._waiting()
-        if waiting and self._state(waiting) != self._seen:
+        waiting = self._pods_needing_node()
+        if waiting and self._scan_state(waiting) != self._state_at_last_scan:
             self._scan_planned = True
             self._world.event_queue.add(self._world.now + SCAN_SECONDS, AUTOSCALER, self._scan)
 
-    def _is_as_last_time(self) -> bool:
+    def _is_unchanged_since_last_sync(self) -> bool:
+        """Return whether only budgets have changed since the previous call, and note the state."""
         world = self._world
-        last = self._last_synced
+        previous = self._last_synced
         state = world.cache.waiting, world.pods_changed_at, len(self._starting_nodes)
         self._last_synced = world.snapshot, state
-        if last is None or last[1] != state:
+        if previous is None:
             return False
-        return last[0].differs_only_in([PodDisruptionBudget], world.snapshot)
+        previous_snapshot, previous_state = previous
+        if previous_state != state:
+            return False
+        return previous_snapshot.differs_only_in([PodDisruptionBudget], world.snapshot)
 
-    def _state(self, waiting: Mapping[str, LivePod]) -> tuple[object, Seconds]:
+    def _scan_state(self, waiting: Mapping[str, LivePod]) -> tuple[object, Seconds]:
+        """Return what must change before another scan is worth planning."""
         return tuple(live.uid for live in waiting.values()), self._world.pods_changed_at
 
-    def _waiting(self) -> dict[str, LivePod]:
+    def _pods_needing_node(self) -> dict[str, LivePod]:
         """Return the pending pods that still need a new node, by pod key.
 
-        Pods are left out if they have a nominated node, or if a node is already starting for them.
+        A pod is left out if it is stranded, if a node is already starting for it, if it has a
+        nominated node, or if the scheduler does not try it, as with a scheduling gate.
         """
         world = self._world
-        expected = {key for ordered in self._starting_nodes.values() for key in ordered.pods}
+        served = {key for ordered in self._starting_nodes.values() for key in ordered.pods}
         waiting = world.cache.waiting
-        keys = filterfalse(expected.__contains__, filterfalse(self._stranded.__contains__, waiting))
-        return {
-            key: world.store.pods[key]
-            for key in keys
-            if not (view := waiting[key]).pod.status.nominated_node_name
-            and world.scheduler.hold_verdict(view, world.cluster) is None
-        }
+        not_stranded = filterfalse(self._stranded.__contains__, waiting)
+        pods: dict[str, LivePod] = {}
+        for key in filterfalse(served.__contains__, not_stranded):
+            view = waiting[key]
+            if view.pod.status.nominated_node_name:
+                continue
+            if world.scheduler.hold_verdict(view, world.cluster) is None:
+                pods[key] = world.store.pods[key]
+        return pods
 
     def _scan(self) -> None:
+        """Ask the autoscaler's model about the pending pods, and order the nodes that it plans."""
         world = self._world
         self._scan_planned = False
         self._last_synced = None
-        waiting = self._waiting()
-        self._seen = self._state(waiting)
+        waiting = self._pods_needing_node()
+        self._state_at_last_scan = self._scan_state(waiting)
         pods = []
         for live in waiting.values():
-            if sum(map(self._is_unused, self._ordered.get(live.uid, ()))) < MAX_NODES_FOR_ONE_POD:
-                pods.append(self._as_served(live.pod))
+            unused_nodes = sum(map(self._is_unused, self._nodes_by_pod_uid.get(live.uid, ())))
+            if unused_nodes < MAX_NODES_FOR_ONE_POD:
+                pods.append(self._pod_outside_lost_zones(live.pod))
             else:
                 world.not_checked[live.key] = Unknown.NODES_IN_VAIN.of()
         if not any(map(self._may_add_for, pods)):
             return
-        asked = {pod.key for pod in pods}
-        plans = world.shared(AUTOSCALER, lambda: self._autoscaling.of(self._cluster()).plans(pods))
-        world.scale_up_varies |= any(each.is_contested for plan in plans for each in plan)
+
+        # There is one plan for each random choice that the real autoscaler could make.
+        plans = world.shared(AUTOSCALER, partial(self._compute_plans, pods))
+        world.scale_up_varies |= any(added.is_contested for plan in plans for added in plan)
         plans = _least_favourable_first(world, plans, waiting)
-        copies: dict[Seconds, list[AddedNode]] = {}
-        for ordered in plans[world.choose(len(plans)) if plans[1:] else 0]:
+        plan_index = world.choose(len(plans)) if len(plans) > 1 else 0
+        self._order_nodes(plans[plan_index], waiting, {pod.key for pod in pods})
+
+    def _compute_plans(self, pods: Sequence[Pod]) -> Sequence[Sequence[AddedNode]]:
+        return self._autoscaling.of(self._cluster_with_starting_nodes()).plans(pods)
+
+    def _order_nodes(
+        self, plan: Sequence[AddedNode], waiting: Mapping[str, LivePod], asked_keys: Collection[str]
+    ) -> None:
+        """Order the nodes of a plan, and plan the events in which they join the cluster.
+
+        `asked_keys` are the keys of the `waiting` pods for which the plan was requested.
+        """
+        world = self._world
+        joining_together: dict[Seconds, list[AddedNode]] = {}
+        for ordered in plan:
             # Karpenter plans for every pending pod, also for those that have had their nodes.
-            served = [waiting[key] for key in ordered.pods if key in asked]
+            served = [waiting[key] for key in ordered.pods if key in asked_keys]
             if not served or self._never_joins(ordered, served):
                 continue
-            for live in filter(None, map(waiting.get, ordered.pods)):
-                self._ordered.setdefault(live.uid, []).append(ordered.node.name)
+            pods = [waiting[key] for key in ordered.pods if key in waiting]
+            for live in pods:
+                self._nodes_by_pod_uid.setdefault(live.uid, []).append(ordered.node.name)
             self._starting_nodes[ordered.node.name] = ordered
             self.nodes_ordered += 1
             due = world.now + ordered.delay_seconds + self._autoscaling.node_start_seconds
-            if ordered.is_copy:  # Cluster Autoscaler orders them at once, and for no certain pod
-                copies.setdefault(due, []).append(ordered)
-                owners = {world.store.workload_of(waiting[k]) for k in ordered.pods if k in waiting}
-                world.ordered_for[ordered.node.name] = ordered.doubt, owners
+            if ordered.is_copy:
+                # A copy of an existing node comes from Cluster Autoscaler, which orders its nodes
+                # all at once, and for no particular pod.
+                joining_together.setdefault(due, []).append(ordered)
+                workloads = {world.store.workload_of(live) for live in pods}
+                world.ordered_for[ordered.node.name] = ordered.doubt, workloads
             else:
                 world.event_queue.add(due, AUTOSCALER, partial(self._join, [ordered]))
-        for due, together in copies.items():
-            world.event_queue.add(due, AUTOSCALER, partial(self._join, together))
+        for due, added_nodes in joining_together.items():
+            world.event_queue.add(due, AUTOSCALER, partial(self._join, added_nodes))
 
-    def _outside_lost_zones(self, spec: PodSpec) -> PodSpec:
-        return _outside_zones(spec, self._world.lost_zones)
+    def _spec_outside_lost_zones(self, spec: PodSpec) -> PodSpec:
+        return _exclude_zones(spec, self._world.lost_zones)
 
-    def _as_served(self, pod: Pod) -> Pod:
-        return replace(pod, spec=self._outside(pod.spec)) if self._world.lost_zones else pod
+    def _pod_outside_lost_zones(self, pod: Pod) -> Pod:
+        """Return the pod with a node affinity that excludes the failed zones, where possible."""
+        if not self._world.lost_zones:
+            return pod
+        return replace(pod, spec=self._cached_spec_outside_lost_zones(pod.spec))
 
     def _is_unused(self, name: str) -> bool:
-        """Return whether a new node has taken no waiting pod. Other pods may have come first."""
+        """Return whether a new node runs only DaemonSet pods, static pods or bare pods.
+
+        A node that has gone to the pods of another workload counts as used.
+        """
         pods = self._world.store.pods.on_nodes([name])
         return all(
             is_one_per_node(live.pod) or live.owner is None or live.owner.kind == "Node"
@@ -327,64 +408,82 @@ class AutoscalerLoop:
         )
 
     def _may_add_for(self, pod: Pod) -> bool:
-        """Return False for a pod that gets no node as long as only pods change.
+        """Return False if no node that the autoscaler could add would take the pod.
 
-        Most clusters have such a pod, and every scan would plan for it in vain.
+        Most clusters have such a pod, and without this check every scan would plan for it in vain.
         """
-        return self._world.shared((AUTOSCALER, pod.key), partial(self._has_chance, pod))
+        return self._world.shared((AUTOSCALER, pod.key), partial(self._compute_may_add_for, pod))
 
-    def _has_chance(self, pod: Pod) -> bool:
+    def _compute_may_add_for(self, pod: Pod) -> bool:
         if self._was_hopeless(pod):
             return False
-        chances = self._current_chances()
-        key = (pod.metadata.controller, replica_key(pod))
-        if key not in chances.by_pod:
-            chances.by_pod[key] = chances.model.may_add_for(pod)
-        return chances.by_pod[key]
+        eligibility = self._current_eligibility()
+        key = (pod.metadata.controller, replica_key(pod))  # the same for equal replicas
+        if key not in eligibility.by_pod:
+            eligibility.by_pod[key] = eligibility.model.may_add_for(pod)
+        return eligibility.by_pod[key]
 
-    def _current_chances(self) -> _Chances:
-        last = self._chances
-        now = self._world.snapshot
-        if last is not None and last.snapshot.differs_only_in([PodDisruptionBudget], now):
-            return last
-        known = last.by_pod if last is not None and _is_no_better(now, last.snapshot) else {}
-        hopeless = {key: False for key, has_chance in known.items() if not has_chance}
-        self._chances = _Chances(now, self._autoscaling.of(self._world.cluster), hopeless)
-        return self._chances
+    def _current_eligibility(self) -> _EligibilityCache:
+        """Return the cache for the present cluster, which keeps the answers that still hold."""
+        previous = self._eligibility
+        snapshot = self._world.snapshot
+        hopeless: dict[Hashable, bool] = {}
+        if previous is not None:
+            if previous.snapshot.differs_only_in([PodDisruptionBudget], snapshot):
+                return previous
+            if _cannot_help_hopeless_pods(snapshot, previous.snapshot):
+                hopeless = {key: False for key, may_add in previous.by_pod.items() if not may_add}
+        model = self._autoscaling.of(self._world.cluster)
+        self._eligibility = _EligibilityCache(snapshot, model, hopeless)
+        return self._eligibility
 
     def _was_hopeless(self, pod: Pod) -> bool:
-        """Return whether a pod had no chance at the start, and nodes were only closed or added."""
+        """Return whether the pod could get no new node at the start, and that still holds.
+
+        The answer for the start is cached for all simulations of the same snapshot.
+        """
         initial = self._world.initial
-        if initial.snapshot.get(Pod, pod.key) is not pod or not _is_no_better(
+        is_unchanged = initial.snapshot.get(Pod, pod.key) is pod
+        if not is_unchanged or not _cannot_help_hopeless_pods(
             self._world.snapshot, initial.snapshot
         ):
             return False
         if pod.key not in initial.hopeless:
-            with free_of_charge():  # else the answers of --each would depend on their order
-                initial.hopeless[pod.key] = not self._autoscaling.of(initial.cluster).may_add_for(
-                    pod
-                )
+            # `--each` answers many questions from one cache. If this work counted towards the work
+            # limit, only the first question would pay, and the answers would depend on their order.
+            with free_of_charge():
+                model = self._autoscaling.of(initial.cluster)
+                initial.hopeless[pod.key] = not model.may_add_for(pod)
         return initial.hopeless[pod.key]
 
     def _never_joins(self, ordered: AddedNode, pods: Sequence[LivePod]) -> bool:
-        """Return whether the node must come from an autoscaler that fails all its pods."""
+        """Return whether a node that is planned for `pods` never joins the cluster.
+
+        That is so if the node is in a failed zone, or if its autoscaler certainly fails for all of
+        `pods`. This method also records what follows for each pod: it may be stranded, or its
+        result may be unknown.
+        """
         world = self._world
-        name = autoscaler_of_node(ordered.node)
+        autoscaler_name = autoscaler_of_node(ordered.node)
         if ordered.node.labels.get(ZONE) in self._world.lost_zones:
             for live in pods:
                 if _may_avoid_zones(live.pod.spec):
-                    world.not_checked[live.key] = Unknown.SCALE_UP.of(name)
+                    world.not_checked[live.key] = Unknown.SCALE_UP.of(autoscaler_name)
                 else:
                     self._strand(live)
             return True
-        failures = [autoscaler_failure(world, name, live.pod) for live in pods]
+        failures = [autoscaler_failure(world, autoscaler_name, live.pod) for live in pods]
         for live, failure in zip(pods, failures, strict=True):
             if failure and not failure.is_certain:
                 world.doubt(live, CannotStart.NEEDS_NODE.of(failure.message))
         return all(failure and failure.is_certain for failure in failures)
 
     def _strand(self, live: LivePod) -> None:
-        """Let the scheduler try a pod only once more, at the end. Each new pod would wake it."""
+        """Give up on a pod that needs a node in a failed zone, and take it out of the queue.
+
+        Otherwise every new pod would make the scheduler try it again. `_retry_stranded` gives it
+        one last try when the cluster is idle.
+        """
         self._stranded.add(live.key)
         self._unqueued.append(live.key)
         self._world.queue.remove(live.key)
@@ -396,40 +495,46 @@ class AutoscalerLoop:
         for key in filter(world.cache.waiting.__contains__, keys):
             world.enqueue(world.store.pods[key])
 
-    def _cluster(self) -> ClusterView:
+    def _cluster_with_starting_nodes(self) -> ClusterView:
         """Return the cluster as if the ordered nodes had joined and were running their pods."""
         world = self._world
-        coming: list[Object] = []
+        new_objects: list[Object] = []
         for ordered in self._starting_nodes.values():
-            coming.append(ordered.node)
-            if like := world.cache.node(ordered.like.name):
-                coming += first_pods(ordered.node, like, world.cluster)
-        placed = [
+            new_objects.append(ordered.node)
+            if model_node := world.cache.node(ordered.like.name):
+                new_objects += first_pods(ordered.node, model_node, world.cluster)
+        placed_pods = [
             world.store.pods[key].pod.with_spec(node_name=ordered.node.name)
             for ordered in self._starting_nodes.values()
             for key in ordered.pods
             if key in world.store.pods and not world.store.pods[key].node
         ]
-        cluster = cluster_now(world).with_objects([*coming, *placed])
+        cluster = cluster_now(world).with_objects([*new_objects, *placed_pods])
         stranded = sorted(self._stranded.intersection(cluster.waiting))
         return cluster.without_objects(Pod, stranded) if stranded else cluster
 
-    def _join(self, together: Sequence[AddedNode]) -> None:
+    def _join(self, added_nodes: Sequence[AddedNode]) -> None:
         """Add ordered nodes to the cluster once they have started."""
         world = self._world
-        for ordered in together:
-            del self._starting_nodes[ordered.node.name]
-            world.scaled_up[ordered.node.name] = ordered.node
-            for live in islice(filter(None, map(world.store.pods.get, ordered.pods)), 1):
-                world.record("node-added", live, ordered.node.name)
-        if together[0].is_copy:
-            nodes.add_together(world, [(each.node, each.like) for each in together])
+        for added in added_nodes:
+            del self._starting_nodes[added.node.name]
+            world.scaled_up[added.node.name] = added.node
+            # Every event is about a pod, so record this one for the first pod that still exists.
+            first_pod = next(filter(None, map(world.store.pods.get, added.pods)), None)
+            if first_pod is not None:
+                world.record("node-added", first_pod, added.node.name)
+        if added_nodes[0].is_copy:
+            nodes.add_together(world, [(added.node, added.like) for added in added_nodes])
         else:
-            nodes.add(world, together[0].node, together[0].like)
+            nodes.add(world, added_nodes[0].node, added_nodes[0].like)
 
 
 def _may_avoid_zones(spec: PodSpec) -> bool:
-    """Return False if the pod must be spread over zones, and a lost one still counts for that."""
+    """Return whether the pod's topology spread constraints let it ignore a failed zone.
+
+    The tainted nodes of that zone still count for a hard constraint over zones, unless it has
+    `nodeTaintsPolicy: Honor`.
+    """
     return not any(
         rule.topology_key == ZONE
         and rule.when_unsatisfiable != "ScheduleAnyway"
@@ -438,15 +543,19 @@ def _may_avoid_zones(spec: PodSpec) -> bool:
     )
 
 
-def _outside_zones(spec: PodSpec, zones: Collection[str]) -> PodSpec:
-    """Return a pod's spec as an autoscaler serves it once it has given up on these zones."""
+def _exclude_zones(spec: PodSpec, zones: Collection[str]) -> PodSpec:
+    """Return the spec with a required node affinity that excludes `zones`.
+
+    This stands for an autoscaler that has given up on those zones. A pod that cannot avoid them
+    keeps its spec.
+    """
     if not zones or not _may_avoid_zones(spec):
         return spec
-    elsewhere = NodeSelectorRequirement(ZONE, NOT_IN, tuple(sorted(zones)))
+    not_in_zones = NodeSelectorRequirement(ZONE, NOT_IN, tuple(sorted(zones)))
     required = spec.required_nodes or NodeSelector((NodeSelectorTerm(),))
     terms = tuple(
-        replace(term, match_expressions=(*term.match_expressions, elsewhere))
+        replace(term, match_expressions=(*term.match_expressions, not_in_zones))
         for term in required.node_selector_terms
     )
-    of_nodes = replace(spec.node_affinity or NodeAffinity(), required=NodeSelector(terms))
-    return replace(spec, affinity=replace(spec.affinity or Affinity(), node_affinity=of_nodes))
+    node_affinity = replace(spec.node_affinity or NodeAffinity(), required=NodeSelector(terms))
+    return replace(spec, affinity=replace(spec.affinity or Affinity(), node_affinity=node_affinity))

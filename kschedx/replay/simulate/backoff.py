@@ -1,5 +1,9 @@
 """The exponential backoff of controllers whose pods the API server refuses.
 
+When a ResourceQuota refuses a pod, the controller tries again after a delay that doubles with each
+failure, up to 1000 seconds. So a rollout can pause long after the quota has room again. This module
+estimates when the next retry comes. Times are seconds since the start of the simulation.
+
 Upstream: client-go util/workqueue/default_rate_limiters.go ItemExponentialFailureRateLimiter,
 delaying_queue.go insert (v0.35.4); pkg/controller/replicaset/replica_set.go processNextWorkItem.
 Differences: an attempt takes no time. A controller's own status updates trigger extra syncs after
@@ -20,7 +24,9 @@ from kschedx.model.cluster.pod_creation import CreationRefusal
 _BASE_DELAY_SECONDS: Final = Fraction(5, 1000)
 _MAX_DELAY_SECONDS: Final = 1000
 _SYNCS_PER_CHANGE: Final = 3
-_NOTABLE_SECONDS: Final = 1
+"""The estimated number of failed syncs of a real controller for each simulated one."""
+_MIN_VARIED_DELAY_SECONDS: Final = 1
+"""The shortest retry delay for which longer and shorter delays are simulated as well."""
 _LONGER_DELAY_FACTOR: Final = 8
 """Multiplier for a controller's retry delay, to simulate a longer backoff than estimated.
 
@@ -40,7 +46,7 @@ class _Backoff(Record):
 
         If an earlier retry is already planned, its time is kept.
         """
-        retry_at = now + self._pause
+        retry_at = now + self._next_delay
         if self.retry_at > now:
             retry_at = min(retry_at, self.retry_at)
         return _Backoff(self.failures + 1, retry_at)
@@ -49,14 +55,14 @@ class _Backoff(Record):
         """Return the backoff at `now`, assuming that all earlier retries have failed."""
         backoff = self
         while backoff.retry_at < now:
-            backoff = _Backoff(backoff.failures + 1, backoff.retry_at + backoff._pause)
+            backoff = _Backoff(backoff.failures + 1, backoff.retry_at + backoff._next_delay)
         return backoff
 
     @property
-    def _pause(self) -> Seconds:
-        return min(
-            _BASE_DELAY_SECONDS * (1 << min(self.failures, 20)), Fraction(_MAX_DELAY_SECONDS)
-        )
+    def _next_delay(self) -> Seconds:
+        # 20 doublings already exceed the maximum, so a larger exponent would change nothing.
+        doublings = min(self.failures, 20)
+        return min(_BASE_DELAY_SECONDS * (1 << doublings), Fraction(_MAX_DELAY_SECONDS))
 
 
 class BlockedControllers:
@@ -64,6 +70,7 @@ class BlockedControllers:
 
     def __init__(self) -> None:
         self.reasons: dict[Owner, CreationRefusal] = {}
+        """The latest refusal of each blocked controller."""
         self._refused: set[Owner] = set()
         """The controllers that were refused in their current sync."""
         self._backoffs: dict[Owner, _Backoff] = {}
@@ -106,7 +113,12 @@ class BlockedControllers:
         for owner, backoff in self._backoffs.items():
             if owner.namespace == namespace and owner not in self._planned:
                 self._planned.add(owner)
-                pause = backoff.at(now).retry_at - now
-                if pause >= _NOTABLE_SECONDS:
-                    pause = (pause, _LONGER_DELAY_FACTOR * pause, _NOTABLE_SECONDS)[choose(3)]
-                yield owner, now + min(pause, _MAX_DELAY_SECONDS)
+                delay = backoff.at(now).retry_at - now
+                if delay >= _MIN_VARIED_DELAY_SECONDS:
+                    possible_delays = (
+                        delay,
+                        _LONGER_DELAY_FACTOR * delay,
+                        _MIN_VARIED_DELAY_SECONDS,
+                    )
+                    delay = possible_delays[choose(3)]
+                yield owner, now + min(delay, _MAX_DELAY_SECONDS)

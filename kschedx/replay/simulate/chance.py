@@ -1,7 +1,9 @@
-"""Chance in preemption: what real clusters decide by timing and by the order of equal pods.
+"""Samples the chance in preemption, to find all pods that a real cluster might evict.
 
-The scheduler takes equally important victims in the order of its cache, which no snapshot shows.
-Pods take different times to stop, and the first free room goes to whoever waits for it.
+Which pods a preemption evicts can depend on things that no snapshot shows. The scheduler takes
+equally important victims in the order of its cache. Pods take different times to stop, and the
+first free room goes to whoever waits for it. So the simulation is repeated with pseudo-random
+choices and timings. Each repetition is a sample: one possible order of events.
 """
 
 from collections import defaultdict
@@ -29,20 +31,26 @@ MAX_NODES: Final = 50
 """The size of the largest cluster for which orders of events are sampled."""
 _MAX_SAMPLES: Final = 160
 _SAMPLES_WITHOUT_CHANGE: Final = 16
-"""A search stops after this many samples in a row have shown no new harm."""
+"""The fewest samples in a row that must show no new harm before a search is settled."""
 _SAMPLES_PER_OUTCOME: Final = 4
-"""The more different outcomes a search has found, the longer it waits for a further one."""
+"""The number of samples added to `_SAMPLES_WITHOUT_CHANGE` for each distinct harm found."""
 _SHARE_OF_WORK: Final = 2.5
-"""The work for one search, as a multiple of `MAX_EXTRA_WORK`."""
-_QUICK: Final = Fraction(1, 2)
-_START_SECONDS: Final = (_QUICK / 2, _QUICK, 2 * _QUICK, Timing().start_seconds)
+"""The computing budget of one search, as a multiple of `MAX_EXTRA_WORK` in `base/work.py`."""
+_QUICK_SECONDS: Final = Fraction(1, 2)
+_START_SECONDS: Final = (
+    _QUICK_SECONDS / 2,
+    _QUICK_SECONDS,
+    2 * _QUICK_SECONDS,
+    Timing().start_seconds,
+)
+"""The times from binding a pod until it is Ready, of which each sample picks one."""
 _LAGS_ONCE_IN: Final = (0, 8, 3, 2)
-"""The samples take turns: the control plane is never late, or 1 time in 8, in 3 or in 2."""
-_STEPS: Final = 4
+"""How often the control plane is late: never, or 1 time in 8, 3 or 2. The samples take turns."""
+_STOP_TIME_STEPS: Final = 4
 """The number of different times that the pods of one simulation take to stop."""
 _MAX_PODS_AT_RISK: Final = 200
 _MAX_WORKLOADS_AT_RISK: Final = 3
-"""With more pods or workloads that may be hit as well, an outcome does not name them."""
+"""With more possible victims than these two limits, an outcome only says that any may be hit."""
 
 
 class SampledTiming(Timing, kw_only=True):
@@ -50,89 +58,121 @@ class SampledTiming(Timing, kw_only=True):
 
     choices: Choices
     spread: Fraction
-    """The share of its time that a pod may save in each of the steps."""
+    """The share by which a pod's time to stop shrinks with each step. Each pod draws its step."""
 
     def stop(self, pod: Pod) -> Seconds:
-        return Timing.stop(self, pod) * (1 - self.spread * self.choices.choose(_STEPS))
+        full_seconds = Timing.stop(self, pod)
+        step = self.choices.choose(_STOP_TIME_STEPS)
+        return full_seconds * (1 - self.spread * step)
 
 
 def order_by_chance(number: int) -> Choices:
-    """Return the sample with this number, which is the same in every run."""
+    """Return the pseudo-random choices of the sample with this number; they are reproducible."""
     lags = _LAGS_ONCE_IN[number % len(_LAGS_ONCE_IN)]
     return Choices(sample=seed_of(number), by_chance=True, lags_once_in=lags)
 
 
 def timing_for(choices: Choices, given: Timing) -> Timing:
-    """Return the times of one order of events. Those that the user has set are not sampled."""
+    """Return the timing for one simulation: a random one in a sample, and otherwise `given`.
+
+    A timing that the user has set is never replaced.
+    """
     return _sample_timing(choices) if choices.by_chance and given == Timing() else given
 
 
 def _sample_timing(choices: Choices) -> Timing:
-    start = _START_SECONDS[choices.choose(len(_START_SECONDS))]
-    stop = (_QUICK, _QUICK, None)[choices.choose(3)]
-    gone = (0, _QUICK / 50)[choices.choose(2)]
+    start_seconds = _START_SECONDS[choices.choose(len(_START_SECONDS))]
+    # In two of three samples, pods stop quickly. None stands for the whole grace period.
+    stop_seconds = (_QUICK_SECONDS, _QUICK_SECONDS, None)[choices.choose(3)]
+    gone_seconds = (0, _QUICK_SECONDS / 50)[choices.choose(2)]
+    # A step shortens the time to stop by either 1% or 20%.
     spread = Fraction(1, (100, 5)[choices.choose(2)])
-    return SampledTiming(stop, gone, start, choices=choices, spread=spread)
+    return SampledTiming(stop_seconds, gone_seconds, start_seconds, choices=choices, spread=spread)
 
 
 def shuffle_equal_pods(world: World) -> None:
-    """In a sample, shuffle the pods of each node that have the same priority and start time."""
-    if not world.choices.by_chance or world.server.since(38):  # from then on, the uids decide
+    """In a sample, shuffle the pods of each node that have the same priority and start time.
+
+    Preemption ranks victims by priority and then by start time. Adding different microseconds to
+    equal start times therefore puts the pods in another order.
+    """
+    # From Kubernetes 1.38 on, the scheduler breaks such ties by UID.
+    if not world.choices.by_chance or world.server.since(38):
         return
     for node in list(world.cluster.nodes.values()):
-        equals: dict[tuple[int, str], list[LivePod]] = defaultdict(list)
+        tied_pods: dict[tuple[int, str], list[LivePod]] = defaultdict(list)
         for view in node.pods:
-            if (start := view.pod.status.start_time or "").endswith("Z") and "." not in start:
-                equals[view.priority, start].append(world.store.pods[view.key])
-        for (_, start), pods in equals.items():
-            left = list(pods)
-            for place in range(len(pods) - 1, 0, -1):
-                live = left.pop(world.choose(len(left)))
-                status = replace(live.pod.status, start_time=f"{start[:-1]}.{place:06}Z")
+            start_time = view.pod.status.start_time or ""
+            is_in_whole_seconds = start_time.endswith("Z") and "." not in start_time
+            if is_in_whole_seconds:
+                tied_pods[view.priority, start_time].append(world.store.pods[view.key])
+        for (_, start_time), pods in tied_pods.items():
+            remaining = list(pods)
+            for microseconds in range(len(pods) - 1, 0, -1):
+                live = remaining.pop(world.choose(len(remaining)))
+                new_start_time = f"{start_time[:-1]}.{microseconds:06}Z"
+                status = replace(live.pod.status, start_time=new_start_time)
                 world.update_pod(live, replace(live.pod, status=status))
 
 
 class VictimSearch:
-    """Samples orders of events for one experiment, until they show no new victims."""
+    """Collects the outcomes of sampled simulations, until they show no new preemption victims.
+
+    The caller simulates `next_order` and passes the result to `add`, until the search `is_settled`
+    or `must_stop`.
+    """
 
     def __init__(self, outcomes: Sequence[Outcome], world: World) -> None:
-        """`world` is the simulation of the first outcome."""
+        """`outcomes` are those known so far, and `world` is the end state of the first one."""
         self._outcomes = list(outcomes)
         self._harm = Harm.across(outcomes)
-        self._kinds = {outcome.harm.figures for outcome in outcomes}
+        self._distinct_harms = {outcome.harm.figures for outcome in outcomes}
         self._preemptors = _preemptors(world)
-        self._has_several = world.evictions.total() > 1
-        self._is_large = len(world.cluster.nodes) > MAX_NODES
-        self._samples = self._last_change = 0
-        self._is_enough = spare_limit(_SHARE_OF_WORK)
+        self._has_several_preemptions = world.evictions.total() > 1
+        self._is_large_cluster = len(world.cluster.nodes) > MAX_NODES
+        self._sample_count = 0
+        self._last_sample_with_new_harm = 0
+        self._is_out_of_work = spare_limit(_SHARE_OF_WORK)
 
     @property
     def is_settled(self) -> bool:
-        """Whether further orders are unlikely to widen the range of the harm."""
-        has_choice = self._has_several or any(outcome.evicted_instead for outcome in self._outcomes)
-        needed = _SAMPLES_WITHOUT_CHANGE + _SAMPLES_PER_OUTCOME * len(self._kinds)
-        return not (self._harm.losses and has_choice) or self._samples - self._last_change >= needed
+        """Whether further samples are unlikely to widen the range of the harm."""
+        victims_may_vary = self._has_several_preemptions or any(
+            outcome.evicted_instead for outcome in self._outcomes
+        )
+        if not (self._harm.losses and victims_may_vary):
+            return True
+        needed = _SAMPLES_WITHOUT_CHANGE + _SAMPLES_PER_OUTCOME * len(self._distinct_harms)
+        return self._sample_count - self._last_sample_with_new_harm >= needed
 
     def must_stop(self) -> bool:
-        return self._is_large or self._samples == _MAX_SAMPLES or self._is_enough()
+        """Return whether another sample would cost too much, even if the search is not settled."""
+        return (
+            self._is_large_cluster or self._sample_count == _MAX_SAMPLES or self._is_out_of_work()
+        )
 
     def next_order(self) -> Choices:
-        return order_by_chance(self._samples)
+        return order_by_chance(self._sample_count)
 
     def add(self, outcome: Outcome, world: World) -> None:
-        self._samples += 1
+        """Record the outcome and the end state of one more sample."""
+        self._sample_count += 1
         self._outcomes.append(outcome)
-        self._kinds.add(outcome.harm.figures)
+        self._distinct_harms.add(outcome.harm.figures)
         self._preemptors |= _preemptors(world)
-        known = self._harm
+        previous_harm = self._harm
         self._harm = Harm.across(self._outcomes)
-        if self._harm.figures != known.figures:
-            self._last_change = self._samples
+        if self._harm.figures != previous_harm.figures:
+            self._last_sample_with_new_harm = self._sample_count
 
     def outcome(self, before: InitialState) -> Outcome:
-        """Return the worst outcome. If the victims vary, it names all who may be hit."""
+        """Return the worst outcome. If the victims vary, it names every workload that may be hit.
+
+        `before` is the cluster in which to look for possible victims.
+        """
         outcome = Outcome.worst_of(self._outcomes)
-        if self._has_several and (outcome.has_range or (outcome.cascades and not self.is_settled)):
+        may_have_missed_victims = outcome.has_range or (outcome.cascades and not self.is_settled)
+        if self._has_several_preemptions and may_have_missed_victims:
             return _with_all_at_risk(outcome, list(self._preemptors.values()), before)
         return outcome
 
@@ -143,36 +183,46 @@ def _preemptors(world: World) -> dict[Owner | str, PodView]:
     return {event.pod.owner or event.pod.key: event.pod.view for event in events}
 
 
-def _with_all_at_risk(outcome: Outcome, pods: Sequence[PodView], before: InitialState) -> Outcome:
-    """Add the workloads and budgets that `pods` may hit in orders that were not simulated."""
+def _with_all_at_risk(
+    outcome: Outcome, preemptors: Sequence[PodView], before: InitialState
+) -> Outcome:
+    """Add the workloads and budgets that `preemptors` may hit in orders that were not simulated."""
     harm = outcome.harm
-    exposed = list(islice(_exposed(pods, before), _MAX_PODS_AT_RISK))
-    unbounded = replace(outcome, harm_range=replace(harm, may_hit_any=True))
-    if len(exposed) == _MAX_PODS_AT_RISK:
-        return unbounded
-    known = {each.workload for each in harm.losses}
-    more = [each for each in by_workload(exposed, before).values() if each.workload not in known]
-    if len(more) > _MAX_WORKLOADS_AT_RISK:
-        return unbounded
-    workloads = {*outcome.evicted_instead, *(each.workload for each in more)}
-    keys = (key for each in more for key in each.pods)
-    budgets = {*harm.budgets_at_risk, *_breakable(keys, before)}.difference(harm.broken_budgets)
+    possible_victims = list(islice(_possible_victims(preemptors, before), _MAX_PODS_AT_RISK))
+    may_hit_any = replace(outcome, harm_range=replace(harm, may_hit_any=True))
+    if len(possible_victims) == _MAX_PODS_AT_RISK:
+        return may_hit_any
+    already_hit = {loss.workload for loss in harm.losses}
+    groups = by_workload(possible_victims, before).values()
+    at_risk = [group for group in groups if group.workload not in already_hit]
+    if len(at_risk) > _MAX_WORKLOADS_AT_RISK:
+        return may_hit_any
+
+    workloads = {*outcome.evicted_instead, *(group.workload for group in at_risk)}
+    pod_keys = (key for group in at_risk for key in group.pods)
+    budgets = {*harm.budgets_at_risk, *_budgets_broken_by_evicting(pod_keys, before)}
+    budgets.difference_update(harm.broken_budgets)
     harm = replace(harm, budgets_at_risk=tuple(sorted(budgets)))
     return replace(outcome, evicted_instead=tuple(sorted(workloads)), harm_range=harm)
 
 
-def _exposed(pods: Sequence[PodView], before: InitialState) -> Iterator[LivePod]:
-    """Yield the pods that have a lower priority than one of `pods`, on a node that it may get."""
+def _possible_victims(preemptors: Sequence[PodView], before: InitialState) -> Iterator[LivePod]:
+    """Yield the pods that have a lower priority than a preemptor that may run on their node."""
     for node in before.cluster.nodes.values():
-        priorities = [pod.priority for pod in pods if may_run_on(pod, node)]
-        lower = (view for view in node.pods if priorities and view.priority < max(priorities))
-        yield from (before.store.pods[view.key] for view in lower if not view.terminating)
+        priorities = [pod.priority for pod in preemptors if may_run_on(pod, node)]
+        if not priorities:
+            continue
+        highest_priority = max(priorities)
+        for view in node.pods:
+            if view.priority < highest_priority and not view.terminating:
+                yield before.store.pods[view.key]
 
 
-def _breakable(keys: Iterable[str], before: InitialState) -> Iterator[str]:
-    """Yield the budgets that do not allow the eviction of all these pods."""
+def _budgets_broken_by_evicting(pod_keys: Iterable[str], before: InitialState) -> Iterator[str]:
+    """Yield the keys of the disruption budgets that do not allow the eviction of all these pods."""
     budgets = before.snapshot.all(PodDisruptionBudget)
-    covering = [name for key in keys for name in before.budgets.of(before.store.pods[key].pod)]
+    # A budget is listed once for each pod that it covers.
+    covering = [name for key in pod_keys for name in before.budgets.of(before.store.pods[key].pod)]
     for name in set(covering):
         if covering.count(name) > budgets[name].status.disruptions_allowed:
             yield name

@@ -1,7 +1,9 @@
-"""Change: what is done to a simulated cluster, as steps in their order.
+"""The input of a simulation: a `Change`, which is a list of steps that are done to a cluster.
 
-A rollout, a drain, the manifests of `check`, `--with` and a fix differ only in their steps. A step
-that needs more than these, such as a drain, is a subclass of `Step` beside its scenario.
+For example, a rollout is `Apply` with the new Deployment, followed by `Settle`, which lets the
+controllers, the scheduler and the kubelets react. Drains, deployments of manifests and tests of a
+fix differ from that only in their steps. This file has the common steps. A more elaborate one, such
+as a drain, is a subclass of `Step` in the module that simulates it.
 """
 
 from __future__ import annotations
@@ -32,7 +34,7 @@ class Step(Record):
     """One thing that a person or a program does to the cluster."""
 
     def perform(self, simulation: Simulation) -> object:
-        """Carry out the step, and return how it ended if there is anything to tell."""
+        """Carry out the step. Return its result for `Result.ends`; most steps return None."""
         raise NotImplementedError
 
 
@@ -41,33 +43,35 @@ class Change(Record):
 
     steps: tuple[Step, ...]
     subjects: frozenset[Owner] = frozenset()
-    """The workloads that the steps change on purpose. What these lose is no harm to others."""
+    """The workloads that the steps change on purpose. Their lost pods do not count as harm."""
     watched: frozenset[Owner] = frozenset()
-    """Further workloads for whose pods other orders of events are tried."""
+    """Workloads besides the `subjects` for whose pods other orders of events are tried."""
     conditions: Conditions = Conditions()
     setup: tuple[Step, ...] = ()
-    """The steps before the scheduler has tried any waiting pod."""
+    """Steps that are taken first, before the scheduler has tried any pod that is Pending."""
 
 
 class Settle(Step):
-    """Wait until nothing moves any more, or until a condition holds."""
+    """Run the simulation until nothing changes any more, or until `until` returns True."""
 
     until: Callable[[World], bool] | None = None
 
     def perform(self, simulation: Simulation) -> None:
-        simulation.run(self.until and partial(self.until, simulation.world))
+        until = None if self.until is None else partial(self.until, simulation.world)
+        simulation.run(until)
 
 
 class Wait(Step):
-    """Let so many seconds pass."""
+    """Run the simulation for a number of seconds."""
 
     seconds: Seconds
 
     def perform(self, simulation: Simulation) -> None:
         world = simulation.world
-        then = world.now + self.seconds
-        world.event_queue.add(then, CLIENT, lambda: None)
-        simulation.run(until=lambda: world.now >= then)
+        end_time = world.now + self.seconds
+        # The clock only advances to the next event, so plan one that does nothing.
+        world.event_queue.add(end_time, CLIENT, lambda: None)
+        simulation.run(until=lambda: world.now >= end_time)
 
 
 class Apply(Step):
@@ -77,23 +81,27 @@ class Apply(Step):
     deletes_old_pods: bool = False
     """Whether somebody deletes the old pods of a workload with the strategy OnDelete.
 
-    Those that are not Ready are deleted at once, and the others one at a time.
+    Pods that are not Ready are deleted at once, and the others one at a time.
     """
 
     def perform(self, simulation: Simulation) -> None:
         world = simulation.world
-        written = list[Workload]()
-        not_ready = []
-        for item in self.workloads:
-            owner = Owner.of(item)
-            if self.deletes_old_pods and waits_for_deletion(item, world.store.workloads.get(owner)):
-                not_ready += [live for live in world.store.pods_of(owner) if not live.ready]
-                written.append(item.one_pod_at_a_time())
+        to_apply = list[Workload]()
+        unready_old_pods = []
+        for workload in self.workloads:
+            owner = Owner.of(workload)
+            if self.deletes_old_pods and waits_for_deletion(
+                workload, world.store.workloads.get(owner)
+            ):
+                unready_old_pods += [live for live in world.store.pods_of(owner) if not live.ready]
+                to_apply.append(workload.one_pod_at_a_time())
             else:
-                written.append(item)
-        simulation.apply_workloads(written)
-        for live in not_ready:
-            if (current := world.store.pods.get(live.key)) is not None and current.uid == live.uid:
+                to_apply.append(workload)
+        simulation.apply_workloads(to_apply)
+        for live in unready_old_pods:
+            # The controller may have replaced the pod already, with a pod of the same name.
+            current = world.store.pods.get(live.key)
+            if current is not None and current.uid == live.uid:
                 world.delete(live.key, why=Deleted.OLD_AND_NOT_READY.of())
 
 
@@ -113,14 +121,15 @@ class DeleteWorkload(Step):
 
     def perform(self, simulation: Simulation) -> None:
         world = simulation.world
-        for live in world.store.pods_of_workload(self.owner):  # while their events can name it
+        # Delete the pods first, so that their events can still look up the workload.
+        for live in world.store.pods_of_workload(self.owner):
             world.delete(live.key, why=Deleted.WITH_OWNER.of())
         for owner in reversed(world.store.with_replica_sets(self.owner)):
             world.forget_workload(owner)
 
 
 class CreatePod(Step):
-    """Create a pod that has no controller, and has been admitted."""
+    """Create a pod without a controller. The pod must already have its UID and its defaults."""
 
     pod: Pod
 
@@ -138,7 +147,7 @@ class CreateClaims(Step):
 
 
 class DeletePods(Step):
-    """Delete pods, whatever their budgets allow."""
+    """Delete pods by their "namespace/name", without regard to their disruption budgets."""
 
     keys: tuple[str, ...]
 
@@ -148,7 +157,7 @@ class DeletePods(Step):
 
 
 class EvictByTaints(Step):
-    """Wait until the NoExecute taints that nodes have now have evicted their pods."""
+    """Evict the pods that the snapshot's NoExecute taints would evict, and let all settle."""
 
     def perform(self, simulation: Simulation) -> None:
         world = simulation.world
@@ -199,6 +208,9 @@ class RemoveNode(Step):
 
 
 def waits_for_deletion(item: Object, before: Object | None) -> TypeGuard[Rollable]:
-    """Whether a workload has a new template, but replaces its pods only when they are deleted."""
-    on_delete = isinstance(item, Rollable) and not item.replaces_pods
-    return on_delete and before is not None and template_of(before) != template_of(item)
+    """Return whether a workload has a new template, but replaces only pods that are deleted.
+
+    That is the update strategy OnDelete. `before` is the workload's previous version, if any.
+    """
+    is_on_delete = isinstance(item, Rollable) and not item.replaces_pods
+    return is_on_delete and before is not None and template_of(before) != template_of(item)

@@ -1,4 +1,10 @@
-"""Conditions: what a simulation assumes where the snapshot does not decide."""
+"""The assumptions under which a simulation runs.
+
+A snapshot of a cluster does not show how long pods take to start, or whether a crashing pod will
+recover. `Conditions` holds such assumptions, and some hooks for what-if tests. The defaults suit
+most simulations. `run` copies most of the values to the `World`, the state of the simulated
+cluster.
+"""
 
 from collections.abc import Callable, Mapping
 from types import MappingProxyType
@@ -13,22 +19,49 @@ from kschedx.replay.simulate.world import DEFAULT_POLICY, SchedulingPolicy, Worl
 
 
 class Conditions(Record):
-    """The assumptions of one simulation. Those that `World` has too are explained there."""
+    """The assumptions of one simulation."""
 
     timing: Timing = Timing()
+    """How long pods take to start and to stop."""
     policy: SchedulingPolicy = DEFAULT_POLICY
+    """How the scheduler reacts to pod changes. The default is that of the real scheduler."""
     recovery: Recovery = Recovery.BY_RESTART
+    """Whether the pods that are not Ready in the snapshot, or their replacements, become Ready."""
     never_ready: Callable[[World, LivePod], bool] | None = None
-    """The function that tells which new pods never become Ready."""
+    """A function that returns True for the new pods that never become Ready."""
     arrivals: Mapping[str, Pod] = MappingProxyType({})
+    """Extra pods to create. For example, {"prod/db-0": pod} creates `pod` when db-0 stops."""
     keeps_waiting: bool = False
+    """Whether a controller that waits for something outside the simulation waits forever.
+
+    An example is a hook that must finish first. By default, such a wait ends at once.
+    """
     taken_by_undecided: frozenset[str] = frozenset()
+    """The nodes that Pending pods of other workloads take if it is unknown whether they fit.
+
+    By default, such pods stay Pending.
+    """
     is_held_back: Callable[[World, LivePod], bool] | None = None
-    """The function that tells which pods the scheduler never tries, as in a test of blame."""
+    """A function that returns True for the pods that the scheduler never tries.
+
+    Holding a pod back tests whether it is to blame when a change gets stuck.
+    """
     keeps_first_order: bool = False
+    """Whether the pods that are Pending at the start keep their order in the scheduling queue.
+
+    By default, other orders of pods with equal priority may be tried too.
+    """
     is_late: Callable[[PodView], bool] | None = None
-    """The function that tells which waiting pods come after the others of their priority."""
+    """A function that returns True for the Pending pods to queue last among equal priorities."""
     queued_later: Callable[[World], frozenset[str]] | None = None
-    """The function that chooses the waiting pods which a later step adds to the queue."""
+    """A function that returns the keys of the Pending pods to leave out of the queue at the start.
+
+    A later step must add them to the queue.
+    """
     is_cut_off: Callable[[], object] = bool
+    """A function that is called before each scheduling attempt; a true result stops scheduling.
+
+    It limits the computing time of a simulation. The default, `bool()`, always returns False.
+    """
     syncs_ready_daemons: bool = True
+    """Whether a DaemonSet is synced again when one of its pods becomes Ready."""

@@ -1,4 +1,9 @@
-"""ControlPlane: the parts of a cluster's control plane that all simulations share."""
+"""The schedulers, the autoscaler and the caches that all simulations of one cluster share.
+
+One answer takes many simulations: of a rollout in several orders of events, and of each possible
+fix. They all use one `ControlPlane`, so that a later simulation can reuse the scheduling decisions
+and the indexes of an earlier one. What a single simulation changes is in its `World` instead.
+"""
 
 import copy
 import sys
@@ -22,6 +27,7 @@ from kschedx.replay.simulate.initial_state import InitialState
 from kschedx.replay.simulate.refusals import Refusals
 
 _MAX_CACHED_KEYS: Final = 16384
+"""Maximum number of pods whose equivalence key is cached."""
 _MAX_CACHED_VIEWS: Final = 2048
 """Maximum number of PodView objects, and of NodeView objects, to keep in the cache."""
 
@@ -29,6 +35,7 @@ _MAX_CACHED_VIEWS: Final = 2048
 class SharedViews:
     """A factory for PodView and NodeView objects, which reuses an equal recent one if it can.
 
+    A view is a pod or a node with the data that scheduling needs, such as its summed requests.
     One rollout is simulated several times. Each simulation creates the same pods and changes nodes
     in the same ways. Scheduling decisions are cached per view object, so sharing these objects lets
     one simulation reuse the decisions of another.
@@ -38,9 +45,12 @@ class SharedViews:
         self._accounting = accounting
         self._pods: dict[tuple[str, str, str], PodView] = {}
         self.with_pod = lru_cache(_MAX_CACHED_VIEWS)(NodeView.with_pod)
+        """A cached function that returns a node's view with one more pod."""
         self.without = lru_cache(_MAX_CACHED_VIEWS)(NodeView.without)
+        """A cached function that returns a node's view without some of its pods."""
 
     def of(self, pod: Pod) -> PodView:
+        """Return the view of a pod, which is the same object as for an equal recent pod."""
         key = pod.metadata.name, pod.spec.node_name, pod.status.phase
         view = self._pods.get(key)
         if view is None or view.pod != pod:
@@ -73,28 +83,35 @@ class ControlPlane:
         self.autoscaling = autoscaling
         self.others = others
         self.refusals = refusals or Refusals(Snapshot({}), server)
+        """Tells why the API server would refuse a new pod."""
         self.actors = Actors()
         """What is wrong with the real cluster's controllers, autoscalers and provisioners."""
         self.decisions = scheduler.decisions()
+        """Decides where pods are scheduled, and caches those decisions."""
         self.views = SharedViews(scheduler.accounting)
         self.equivalence_key = lru_cache(_MAX_CACHED_KEYS)(
             lambda pod: sys.intern(scheduler.equivalence_key(pod))
         )
+        """A cached function that returns one key for all pods that the scheduler treats alike."""
         self.known_cluster: ClusterView | None = None
-        """A view from `ClusterView.of`, with the scheduler's accounting, for reuse."""
+        """A view of the cluster that the caller has built already, to save building it again.
+
+        It must come from `ClusterView.of`, with this scheduler's `accounting`.
+        """
         self._initial_states: dict[int, InitialState] = {}
+        """The initial states that were built so far, by the `id` of their snapshot."""
 
     def with_separate_caches(self) -> Self:
-        """Return a copy of the control plane with its own, empty caches."""
+        """Return a copy of the control plane with its own, empty caches of decisions and views."""
         other = copy.copy(self)
-        other.__dict__.pop("without_ties", None)
+        other.__dict__.pop("without_ties", None)  # this cached property uses the old caches
         other.decisions = self.scheduler.decisions()
         other.views = SharedViews(self.scheduler.accounting)
         return other
 
     @cached_property
     def without_ties(self) -> Self:
-        """A faster copy for simulations that always take the first of several equal choices."""
+        """A faster copy, for simulations that always take the first of equally good nodes."""
         other = copy.copy(self)
         other.decisions = self.decisions.without_ties()
         return other
@@ -103,13 +120,15 @@ class ControlPlane:
         return self.others.get(pod.spec.scheduler_name, self.scheduler)
 
     def initial_state(self, snapshot: Snapshot) -> InitialState:
+        """Return the state in which simulations of this snapshot start. It is built only once."""
         if id(snapshot) not in self._initial_states:
             self._initial_states[id(snapshot)] = self._new_initial_state(snapshot)
         return self._initial_states[id(snapshot)]
 
     def _new_initial_state(self, snapshot: Snapshot) -> InitialState:
-        if first := next(iter(self._initial_states.values()), None):
-            return first.updated_to(snapshot)
+        # Later snapshots are variants of the first, such as with a fix, and can reuse most of it.
+        if first_state := next(iter(self._initial_states.values()), None):
+            return first_state.updated_to(snapshot)
         if self.known_cluster is not None:
             return InitialState.of(self.known_cluster.updated_to(snapshot))
         return InitialState.of(ClusterView.of(snapshot, self.scheduler.accounting))

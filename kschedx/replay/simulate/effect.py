@@ -1,4 +1,10 @@
-"""Effect: what a change does to the Ready pods of one workload. All harm is judged from these."""
+"""What a simulated change does to the Ready pods of each workload.
+
+An `Effect` says, for example, that a drain takes a Deployment from 3 Ready pods down to 1, and that
+it ends with 2. All judgements of harm to pods are based on effects. Kubernetes leaves the order of
+many events open, so a change is simulated in several orders, and the numbers become ranges. A
+bystander is a workload that loses pods to a change that is not about it.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +18,7 @@ from kschedx.model.cluster.references import ObjectName
 from kschedx.replay.simulate.events import Disruption
 
 BARE_POD: Final = "Pod"
-"""The kind of the workload that a pod without a controller is."""
+"""The workload kind of a pod without a controller, which counts as a workload of its own."""
 
 
 class Range(Record):
@@ -27,7 +33,8 @@ class Range(Record):
 
     @classmethod
     def across(cls, ranges: Sequence[Range]) -> Range:
-        return cls(min(each.min for each in ranges), max(each.max for each in ranges))
+        """Return the smallest range that contains all of `ranges`."""
+        return cls(min(part.min for part in ranges), max(part.max for part in ranges))
 
 
 class Effect(Record):
@@ -37,9 +44,9 @@ class Effect(Record):
     owner: Hidden[Owner]
     """The workload in the simulation. It is a ReplicaSet if the Deployment was not read."""
     wanted: int
-    """The number of pods that it wants in the end."""
+    """The number of pods that the workload should have in the end."""
     before: int
-    """The number of its Ready pods before the change."""
+    """The number of the workload's Ready pods before the change."""
     lowest: Range
     """The lowest number of its Ready pods at any time."""
     after: Range
@@ -47,76 +54,82 @@ class Effect(Record):
     evicted: Range
     """The number of its pods that something other than its controller has stopped."""
     disruptions: tuple[Disruption, ...] = ()
-    """What has stopped those pods."""
+    """The causes that have stopped the pods counted in `evicted`."""
     broken_budgets: tuple[str, ...] = ()
-    """The PodDisruptionBudgets that it falls below in some order of events."""
+    """The PodDisruptionBudgets that the workload violates in some order of events."""
     not_checked: str = ""
     """Why it is not known whether lost pods come back; empty if it is known."""
     unplaced: Hidden[int] = 0
-    """The most pods by which it has fewer on a node in the end."""
+    """How many fewer of its pods have a node in the end than before, in the worst order."""
     is_subject: Hidden[bool] = False
-    """Whether the change is about this workload."""
+    """Whether the change is meant to change this workload, as a rollout does."""
     is_routine: Hidden[bool] = False
-    """Whether its operator expects the loss, as that of one disk of a storage cluster."""
+    """Whether its operator expects the loss, such as that of one disk of a storage cluster."""
     down_seconds: int = 0
     """The longest total time without a Ready pod, not counting an outage that never ends."""
     dip_seconds: Hidden[int] = 0
-    """The same for the time with fewer Ready pods."""
+    """Like `down_seconds`, but the total time with fewer Ready pods than `expected`."""
 
     @property
     def expected(self) -> int:
-        """The Ready pods that it keeps if nothing goes wrong. It may want fewer than it had."""
+        """The number of Ready pods if nothing goes wrong, which a scale-down lowers."""
         return min(self.before, self.wanted)
 
     @property
     def is_short(self) -> bool:
-        """Whether it ends with fewer Ready pods in some order of events."""
+        """Whether the workload ends with fewer Ready pods than expected in some order of events."""
         return self.after.min < self.expected
 
     @property
     def is_surely_short(self) -> bool:
+        """Whether the workload ends with fewer Ready pods than expected in every order."""
         return self.after.max < self.expected
 
     @property
     def ends_down(self) -> bool:
-        """Whether it ends with no Ready pod in some order of events, although it had one."""
+        """Whether the workload had a Ready pod, and ends with none in some order of events."""
         return self.is_short and not self.after.min
 
     @property
     def dips(self) -> bool:
-        """Whether it has fewer Ready pods at some time."""
+        """Whether the workload has fewer Ready pods than expected at some time."""
         return self.lowest.min < self.expected
 
     @property
     def goes_down(self) -> bool:
-        """Whether it has no Ready pod at some time, although it had one."""
+        """Whether the workload had a Ready pod, and has none at some time."""
         return self.dips and not self.lowest.min
 
     @property
     def is_bystander(self) -> bool:
-        """Whether it loses pods to a change that is not about it."""
+        """Whether the workload loses pods to a change that is not about it."""
         return bool(self.disruptions) and not (self.is_subject or self.is_routine)
 
     @property
     def is_harmed(self) -> bool:
-        """Whether it is a bystander that ends with fewer Ready pods."""
+        """Whether the workload is a bystander that is known to end with fewer Ready pods."""
         return self.is_bystander and self.is_short and not self.not_checked
 
     @property
     def is_serious(self) -> bool:
-        """Whether it ends with fewer pods, has none for a time, or falls below its budget."""
+        """Whether the workload ends with fewer pods, has an outage, or violates its budget."""
         suffers = self.is_short or self.goes_down or bool(self.broken_budgets)
         return suffers and not self.is_routine
 
     def without_recovery(self, why: str) -> Effect:
-        """Return the effect if it is not known whether the workload's new pods become Ready."""
+        """Return this effect for the case that the workload's new pods may not become Ready.
+
+        `why` is the reason for that doubt. The workload may then stay at its lowest number.
+        """
         after = Range(self.lowest.min, self.after.max)
         return replace(self, after=after, not_checked=why, down_seconds=0, dip_seconds=0)
 
     def untouched(self) -> Effect:
         """Return the effect in an order of events that spares the workload."""
-        same = Range.of(self.before)
-        return Effect(self.workload, self.owner, self.wanted, self.before, same, same, Range.of(0))
+        unchanged = Range.of(self.before)
+        return Effect(
+            self.workload, self.owner, self.wanted, self.before, unchanged, unchanged, Range.of(0)
+        )
 
 
 class LastingLoss(Record):
@@ -129,69 +142,88 @@ class LastingLoss(Record):
 
 
 def harmed_effects(effects: Iterable[Effect]) -> tuple[Effect, ...]:
-    """Return the effects for which `--fail-on harm` fails."""
-    return tuple(each for each in effects if each.is_harmed)
+    """Return the effects on harmed bystanders. These make the option `--fail-on harm` fail."""
+    return tuple(effect for effect in effects if effect.is_harmed)
 
 
 def lasting_losses(effects: Iterable[Effect]) -> tuple[LastingLoss, ...]:
-    """Return the published form of `harmed_effects`."""
-    return tuple(LastingLoss(e.workload, e.before, e.after.min) for e in harmed_effects(effects))
+    """Return the `harmed_effects` in the form in which JSON reports show them."""
+    return tuple(
+        LastingLoss(effect.workload, effect.before, effect.after.min)
+        for effect in harmed_effects(effects)
+    )
 
 
-def worse_than(effects: Iterable[Effect], anyway: Iterable[Effect]) -> list[Effect]:
-    """Return the effects on the bystanders that fare worse than they do without a fix."""
-    known = {each.owner: each for each in anyway if each.dips}
+def worse_than(effects: Iterable[Effect], baseline: Iterable[Effect]) -> list[Effect]:
+    """Return those of `effects` that leave a bystander worse off than `baseline` does.
 
-    def is_worse(each: Effect) -> bool:
-        if (other := known.get(each.owner)) is None:
-            return each.dips
-        ends_lower = each.is_short and each.after.min < other.after.min
-        is_back = other.ends_down and not each.ends_down  # the fix only shortens its downtime
-        return ends_lower or is_back or each.lowest.min < other.lowest.min
+    For example, `effects` are those of a change with a fix, and `baseline` those without the fix.
+    """
+    baseline_by_owner = {effect.owner: effect for effect in baseline if effect.dips}
 
-    return [each for each in effects if each.is_bystander and is_worse(each)]
+    def is_worse(effect: Effect) -> bool:
+        in_baseline = baseline_by_owner.get(effect.owner)
+        if in_baseline is None:
+            return effect.dips
+        ends_lower = effect.is_short and effect.after.min < in_baseline.after.min
+        # The baseline's lasting outage becomes a temporary one, which is still worth reporting.
+        comes_back = in_baseline.ends_down and not effect.ends_down
+        return ends_lower or comes_back or effect.lowest.min < in_baseline.lowest.min
+
+    return [effect for effect in effects if effect.is_bystander and is_worse(effect)]
 
 
 def worst_first(effects: Iterable[Effect]) -> tuple[Effect, ...]:
-    """Sort by the share of the Ready pods that is left in the end, and then by the lowest."""
+    """Sort effects with the serious ones first.
+
+    Then sort by the share of the Ready pods that is left in the end, and by the lowest share.
+    """
 
     def key(effect: Effect) -> tuple[object, ...]:
         expected = effect.expected or 1
-        left = effect.after.min + effect.after.max if effect.is_short else 2 * expected
+        # The sum of both ends of the range sorts like its middle.
+        twice_remaining = effect.after.min + effect.after.max if effect.is_short else 2 * expected
         lowest = effect.lowest.min if effect.dips else expected
-        return not effect.is_serious, left / expected, lowest / expected, effect.workload
+        return not effect.is_serious, twice_remaining / expected, lowest / expected, effect.workload
 
     return tuple(sorted(effects, key=key))
 
 
 def worst_of_each(effects: Iterable[Effect]) -> tuple[Effect, ...]:
-    """Return one effect for each workload from those of different changes. Harm comes first."""
-    found: dict[Owner, Effect] = {}
-    for each in sorted(worst_first(effects), key=lambda each: not each.is_harmed):
-        found.setdefault(each.owner, each)
-    return worst_first(found.values())
+    """Return the worst effect on each workload, given the effects of several changes.
+
+    An effect that `is_harmed` counts as worse than any that is not.
+    """
+    worst_by_owner: dict[Owner, Effect] = {}
+    for effect in sorted(worst_first(effects), key=lambda effect: not effect.is_harmed):
+        worst_by_owner.setdefault(effect.owner, effect)
+    return worst_first(worst_by_owner.values())
 
 
 def combine_across_orders(orders: Sequence[Sequence[Effect]]) -> tuple[Effect, ...]:
-    """Combine the effects of several orders of events into ranges."""
+    """Combine the effects of several orders of events into one effect with ranges per workload."""
     by_owner: dict[Owner, list[Effect]] = {}
-    for effect in (effect for order in orders for effect in order):
-        by_owner.setdefault(effect.owner, []).append(effect)
-    return worst_first(_combined(each, len(orders)) for each in by_owner.values())
+    for effects in orders:
+        for effect in effects:
+            by_owner.setdefault(effect.owner, []).append(effect)
+    return worst_first(_combine_for_workload(group, len(orders)) for group in by_owner.values())
 
 
-def _combined(found: Sequence[Effect], orders: int) -> Effect:
-    first = found[0]
-    every = [*found, first.untouched()] if len(found) < orders else found
+def _combine_for_workload(effects: Sequence[Effect], order_count: int) -> Effect:
+    """Combine the effects on one workload. An order of events without an effect has spared it."""
+    first = effects[0]
+    with_spared = [*effects, first.untouched()] if len(effects) < order_count else effects
+    disruptions = {disruption for effect in effects for disruption in effect.disruptions}
     return replace(
         first,
-        lowest=Range.across([each.lowest for each in every]),
-        after=Range.across([each.after for each in every]),
-        evicted=Range.across([each.evicted for each in every]),
-        disruptions=tuple(d for d in Disruption if any(d in each.disruptions for each in found)),
-        broken_budgets=tuple(sorted({key for each in found for key in each.broken_budgets})),
-        not_checked=max(each.not_checked for each in found),
-        unplaced=max(each.unplaced for each in found),
-        down_seconds=max(each.down_seconds for each in found),
-        dip_seconds=max(each.dip_seconds for each in found),
+        lowest=Range.across([effect.lowest for effect in with_spared]),
+        after=Range.across([effect.after for effect in with_spared]),
+        evicted=Range.across([effect.evicted for effect in with_spared]),
+        disruptions=tuple(disruption for disruption in Disruption if disruption in disruptions),
+        broken_budgets=tuple(sorted({key for effect in effects for key in effect.broken_budgets})),
+        # `max` picks one reason that is not empty, if there is any.
+        not_checked=max(effect.not_checked for effect in effects),
+        unplaced=max(effect.unplaced for effect in effects),
+        down_seconds=max(effect.down_seconds for effect in effects),
+        dip_seconds=max(effect.dip_seconds for effect in effects),
     )

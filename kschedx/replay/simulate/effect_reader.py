@@ -1,4 +1,10 @@
-"""Reads the Effect on each workload from the events of a simulation that has ended."""
+"""Computes the `Effect` on each workload from the events of a simulation that has ended.
+
+A user who asks "what does this drain cost?" wants to know how many Ready pods each workload had
+before, at its lowest and in the end, and which disruption budgets were violated. A workload is
+identified by an `Owner`; a pod without a controller is a workload of its own. The subjects of a
+change are the workloads that it changes on purpose.
+"""
 
 import math
 from collections import Counter
@@ -29,210 +35,262 @@ from kschedx.replay.simulate.world import World
 Identity = tuple[str, str]
 """The key and the uid of a pod."""
 _MIN_AMPLE_NODES: Final = 10
+"""The fewest other nodes that must fit a replacement pod for it to be placed without scoring."""
 
 
 class EffectReader(Record, dict=True):
-    """The workloads in a simulation that has ended."""
+    """Computes the effects of one simulation that has ended, each on first use."""
 
     world: World
     before: InitialState
-    """The cluster without the change. A fix may have changed the simulation's initial state."""
+    """The cluster without the change. It differs from `world.initial` if a fix has edited that."""
     subjects: Collection[Owner] = ()
     anyway: Anyway = Anyway(frozenset())
-    """What happens even without the change, and so is left out."""
+    """The preemptions that happen even without the change, and so are left out of the effects."""
 
     @cached_property
     def effects(self) -> tuple[Effect, ...]:
         """The effect on each workload that the change has touched, the worst first."""
-        owners = {*self.subjects, *filter(self._is_touched, self._events)}
+        owners = {*self.subjects, *filter(self._is_touched, self._events_by_owner)}
         return worst_first(map(self.effect, sorted(owners)))
 
     def effect(self, owner: Owner) -> Effect:
-        if owner not in self._known:
-            self._known[owner] = self._read(owner)
-        return self._known[owner]
+        if owner not in self._effect_cache:
+            self._effect_cache[owner] = self._compute_effect(owner)
+        return self._effect_cache[owner]
 
     def ready_in(self, pods: Iterable[LivePod]) -> set[Identity]:
+        """Return those of `pods` that are Ready, apart from pods that are preempted anyway."""
         return {(live.key, live.uid) for live in pods if live.ready and not self.anyway.has(live)}
 
     @cached_property
-    def _known(self) -> dict[Owner, Effect]:
+    def _effect_cache(self) -> dict[Owner, Effect]:
         return {}
 
     @cached_property
-    def _events(self) -> Mapping[Owner, Sequence[SimulationEvent]]:
-        found: dict[Owner, list[SimulationEvent]] = {}
+    def _events_by_owner(self) -> Mapping[Owner, Sequence[SimulationEvent]]:
+        """The events of each workload. Only those of a subject include what happens anyway."""
+        events: dict[Owner, list[SimulationEvent]] = {}
         for event in self.world.events:
             owner = owner_in(event)
             if owner in self.subjects or not self.anyway.has(event.pod):
-                found.setdefault(owner, []).append(event)
-        return found
+                events.setdefault(owner, []).append(event)
+        return events
 
     @cached_property
     def _bound_at_start(self) -> set[str]:
-        start = self.world.events[: self.world.events_at_start]
-        return {event.pod.key for event in start if event.code == "bound"}
+        """The keys of the Pending pods that got a node before the change began."""
+        first_events = self.world.events[: self.world.events_at_start]
+        return {event.pod.key for event in first_events if event.code == "bound"}
 
     def _is_touched(self, owner: Owner) -> bool:
         """Return whether the change has stopped, added or scheduled a pod of the workload."""
         world = self.world
-        events = self._events[owner]
-        if is_one_per_node(events[0].pod.pod) and not world.simulates(owner):
-            is_stopped = any(each.disruption not in (None, Disruption.NODE_LOST) for each in events)
-            return is_stopped or any(map(self._ends_a_wait, events))
-        reacts = owner in world.watched or is_one_per_node(events[0].pod.pod)
+        events = self._events_by_owner[owner]
+        is_tied_to_nodes = is_one_per_node(events[0].pod.pod)
+        if is_tied_to_nodes and not world.simulates(owner):
+            # A static pod, or the pod of a DaemonSet that was not read, may go with its node.
+            is_stopped = any(
+                event.disruption not in (None, Disruption.NODE_LOST) for event in events
+            )
+            return is_stopped or any(map(self._places_pending_pod, events))
+        counts_own_changes = owner in world.watched or is_tied_to_nodes
         for event in events:
             if event.disruption or event.code == "eviction-refused":
                 return True
-            if reacts and event.code in ("created", "deleted"):
+            if counts_own_changes and event.code in ("created", "deleted"):
                 return True
-        return any(map(self._ends_a_wait, events))
+        return any(map(self._places_pending_pod, events))
 
-    def _ends_a_wait(self, event: SimulationEvent) -> bool:
-        has_waited = event.code == "bound" and self.before.has(event.pod)
-        return has_waited and event.pod.key not in self._bound_at_start
+    def _places_pending_pod(self, event: SimulationEvent) -> bool:
+        """Return whether the event gives a node to a pod that was Pending until the change."""
+        binds_old_pod = event.code == "bound" and self.before.has(event.pod)
+        return binds_old_pod and event.pod.key not in self._bound_at_start
 
-    def _read(self, owner: Owner) -> Effect:
+    def _compute_effect(self, owner: Owner) -> Effect:
         world = self.world
-        events = self._events.get(owner, ())
-        first = active_pods_of(owner, self.before.store)
-        last = active_pods_of(owner, world.store)
-        before = len(self.ready_in(first))
-        wanted = self._wanted(owner, first)
-        ready = self.ready_in(active_pods_of(owner, world.initial.store))
-        counts, after = ready_counts(ready, events)
-        lowest = min(before, *(count for _, count in counts))
-        stopped = [event for event in events if event.disruption and event.pod.node]
-        unplaced = max(0, _count_with_node(first) - _count_with_node(last))
-        if self._preempted_without_controller(owner):
-            returning = unplaced - min(unplaced, self._copies_without_node[owner])
-            after = min(before, after + returning)
-            unplaced = unplaced - returning
-        doubt = self._why_unknown(owner, stopped, last) if stopped else ""
+        events = self._events_by_owner.get(owner, ())
+        pods_before = active_pods_of(owner, self.before.store)
+        pods_after = active_pods_of(owner, world.store)
+        ready_before = len(self.ready_in(pods_before))
+        wanted = self._wanted_pods(owner, pods_before)
+        ready_at_start = self.ready_in(active_pods_of(owner, world.initial.store))
+        timeline, ready_after = ready_counts(ready_at_start, events)
+        lowest = min(ready_before, *(count for _, count in timeline))
+        stops = [event for event in events if event.disruption and event.pod.node]
+        unplaced = max(0, _count_with_node(pods_before) - _count_with_node(pods_after))
+        if self._preemptions_without_controller(owner):
+            # No simulated controller has replaced these pods, but the real one would.
+            returning = unplaced - min(unplaced, self._replacements_without_node[owner])
+            ready_after = min(ready_before, ready_after + returning)
+            unplaced -= returning
+
+        doubt = self._why_replacement_unknown(owner, stops, pods_after) if stops else ""
+        # If it is unknown whether the pods come back, at best all of them do.
+        most_ready_after = max(ready_after, min(ready_before, wanted)) if doubt else ready_after
+        is_subject = owner in self.subjects
+        disruptions = {event.disruption for event in stops}
         effect = Effect(
-            ObjectName(*owner) if owner in self.subjects else name_of(owner, first, self.before),
-            owner,
-            wanted,
-            before,
-            Range.of(min(lowest, after)),
-            Range(after, max(after, min(before, wanted)) if doubt else after),
-            Range.of(sum(self.before.has_on_node(event.pod) for event in stopped)),
-            tuple(each for each in Disruption if any(e.disruption is each for e in stopped)),
-            self._broken_budgets(stopped) or self._broken_by_own_change(owner, lowest),
-            doubt,
-            unplaced,
-            is_subject=owner in self.subjects,
-            down_seconds=_seconds_below(min(before, 1), counts),
-            dip_seconds=_seconds_below(min(before, wanted), counts),
+            workload=ObjectName(*owner) if is_subject else name_of(owner, pods_before, self.before),
+            owner=owner,
+            wanted=wanted,
+            before=ready_before,
+            lowest=Range.of(min(lowest, ready_after)),
+            after=Range(ready_after, most_ready_after),
+            evicted=Range.of(sum(self.before.has_on_node(event.pod) for event in stops)),
+            disruptions=tuple(disruption for disruption in Disruption if disruption in disruptions),
+            broken_budgets=self._broken_budgets(stops) or self._broken_by_own_change(owner, lowest),
+            not_checked=doubt,
+            unplaced=unplaced,
+            is_subject=is_subject,
+            down_seconds=_seconds_below(min(ready_before, 1), timeline),
+            dip_seconds=_seconds_below(min(ready_before, wanted), timeline),
         )
         obstacle = world.starts.doubts.get(owner)
         return effect.without_recovery(obstacle.clause) if obstacle and effect.dips else effect
 
-    def _wanted(self, owner: Owner, first: Sequence[LivePod]) -> int:
+    def _wanted_pods(self, owner: Owner, pods_before: Sequence[LivePod]) -> int:
+        """Return the number of pods that the workload should have in the end."""
         if owner in self.world.store.workloads:
             return controller_of(self.world, owner).desired_pods()
         if owner.kind == BARE_POD and owner in self.subjects:
             return len(active_pods_of(owner, self.world.store))
         is_deleted = owner in self.world.deleted_workloads
-        return 0 if is_deleted else len(first)
+        return 0 if is_deleted else len(pods_before)
 
-    def _preempted_without_controller(self, owner: Owner) -> Sequence[SimulationEvent]:
-        """Return the stops of a workload that is not simulated, if they are all preemptions."""
+    def _preemptions_without_controller(self, owner: Owner) -> Sequence[SimulationEvent]:
+        """Return the events that preempt the pods of a workload whose controller is not simulated.
+
+        Return none if anything other than a preemption has stopped one of its pods.
+        """
         if owner.kind == BARE_POD or self.world.simulates(owner):
             return ()
-        events = self._events.get(owner, ())
-        stopped = [e for e in events if e.disruption and self.before.has_on_node(e.pod)]
-        return stopped if all(e.disruption is Disruption.PREEMPTED for e in stopped) else ()
+        events = self._events_by_owner.get(owner, ())
+        stops = [
+            event for event in events if event.disruption and self.before.has_on_node(event.pod)
+        ]
+        return stops if all(event.disruption is Disruption.PREEMPTED for event in stops) else ()
 
     @cached_property
-    def _copies_without_node(self) -> Mapping[Owner, int]:
-        """For preempted pods whose controller was not read, how many copies would get no node."""
+    def _replacements_without_node(self) -> Mapping[Owner, int]:
+        """For each workload without a simulated controller, how many preempted pods stay Pending.
+
+        A copy of each preempted pod stands for its replacement, and is placed in the final cluster.
+        """
         world = self.world
         cluster = self.world.cluster
-        found = Counter[Owner]()
-        stopped = [e for owner in self._events for e in self._preempted_without_controller(owner)]
+        without_node = Counter[Owner]()
+        preemptions: list[SimulationEvent] = []
+        for owner in self._events_by_owner:
+            preemptions += self._preemptions_without_controller(owner)
         # A copy that fits more nodes than there are copies leaves room for all that are like it.
-        ample = max(len(stopped), _MIN_AMPLE_NODES)
-        for event in stopped:
+        ample = max(len(preemptions), _MIN_AMPLE_NODES)
+        for event in preemptions:
             view, cluster = cluster.with_replacement(self.before.store.pods[event.pod.key].pod)
             node = find_ample_node(view, cluster, world.scheduler, ample)
-            if node := node or find_fitting_node(view, cluster, world.scheduler):
+            if not node:
+                node = find_fitting_node(view, cluster, world.scheduler)
+            if node:
                 cluster = world.scheduler.bind(view, cluster, node)
-            found[owner_in(event)] += not node
-        return found
+            # Adding 0 still creates the entry, which shows that the workload was examined.
+            without_node[owner_in(event)] += 0 if node else 1
+        return without_node
 
-    def _why_unknown(
-        self, owner: Owner, stopped: Sequence[SimulationEvent], last: Sequence[LivePod]
+    def _why_replacement_unknown(
+        self, owner: Owner, stops: Sequence[SimulationEvent], pods_after: Sequence[LivePod]
     ) -> str:
-        """Return why it is not known whether the stopped pods are replaced; empty if it is."""
+        """Return why it is not known whether the stopped pods are replaced; "" if it is known."""
         world = self.world
         if owner.kind == BARE_POD:
-            operator = operator_of(stopped[0].pod.pod)  # as OLM owns its catalogs' pods
-            return Unknown.MAY_RECREATE.of(operator, stopped[0].pod.key) if operator else ""
+            # An operator may recreate a pod that it owns, as OLM does with its catalog pods.
+            operator = operator_of(stops[0].pod.pod)
+            return Unknown.MAY_RECREATE.of(operator, stops[0].pod.key) if operator else ""
         if world.simulates(owner) or owner in world.deleted_workloads:
-            return next(filter(None, (world.not_checked.get(live.key) for live in last)), "")
-        lacks = self._copies_without_node.get(owner)
-        is_known = lacks is not None and workload_kind(owner.kind).recreates_deleted_pods
-        return "" if is_known and not (lacks and world.autoscaling) else why_not_simulated(owner)
+            return next(filter(None, (world.not_checked.get(live.key) for live in pods_after)), "")
+        without_node = self._replacements_without_node.get(owner)
+        is_known = without_node is not None and workload_kind(owner.kind).recreates_deleted_pods
+        # The copies were placed without the autoscaler, which may add nodes for the rest.
+        may_get_new_node = bool(without_node and world.autoscaling)
+        return "" if is_known and not may_get_new_node else why_not_simulated(owner)
 
-    def _broken_budgets(self, stopped: Sequence[SimulationEvent]) -> tuple[str, ...]:
-        pods = {(event.pod.key, event.pod.uid) for event in stopped}
-        return tuple(sorted({key for pod in pods for key in self._breaks.get(pod, ())}))
+    def _broken_budgets(self, stops: Sequence[SimulationEvent]) -> tuple[str, ...]:
+        pods = {(event.pod.key, event.pod.uid) for event in stops}
+        keys = {key for pod in pods for key in self._broken_budgets_by_pod.get(pod, ())}
+        return tuple(sorted(keys))
 
     def _broken_by_own_change(self, owner: Owner, lowest: int) -> tuple[str, ...]:
-        """Return the budgets below which a rollout or a scale-down goes, as neither asks them."""
+        """Return the budgets that the workload's own rollout or scale-down violates.
+
+        A controller deletes pods without the eviction API, so no budget stops it. `lowest` is the
+        lowest number of the workload's Ready pods.
+        """
         world = self.world
-        item = self.world.store.workloads.get(owner)
-        if owner not in self.subjects or item is None or item.members:
-            return ()  # an operator moves roles and budgets as it goes
+        workload = self.world.store.workloads.get(owner)
+        if owner not in self.subjects or workload is None:
+            return ()
+        if workload.members:  # an operator's workload, whose roles and budgets change as it goes
+            return ()
         ready = [live for live in active_pods_of(owner, world.initial.store) if live.ready]
         wanted = controller_of(world, owner).desired_pods()
         if lowest >= len(ready) or not wanted:
             return ()
         broken = []
-        for key in set.intersection(*(set(world.budgets.of(live.pod)) for live in ready)):
-            if key in world.initial.snapshot.all(PodDisruptionBudget):
-                spec = world.snapshot.all(PodDisruptionBudget)[key].spec
-                covered = sum(p.active and p.ready for p in world.initial.covered_pods(key))
-                others = max(covered - len(ready), 0)
-                expected = others + min(wanted, len(ready))
-                if others + lowest < budget_health(spec, 0, expected).desired:
-                    broken.append(key)
+        common_budgets = set.intersection(*(set(world.budgets.of(live.pod)) for live in ready))
+        for key in common_budgets:
+            if key not in world.initial.snapshot.all(PodDisruptionBudget):
+                continue
+            spec = world.snapshot.all(PodDisruptionBudget)[key].spec
+            covered = sum(live.active and live.ready for live in world.initial.covered_pods(key))
+            of_other_workloads = max(covered - len(ready), 0)
+            expected = of_other_workloads + min(wanted, len(ready))
+            if of_other_workloads + lowest < budget_health(spec, 0, expected).desired:
+                broken.append(key)
         return tuple(sorted(broken))
 
     @cached_property
-    def _breaks(self) -> Mapping[Identity, Sequence[str]]:
-        """The budgets that lack too many pods once a pod is stopped without an eviction.
+    def _broken_budgets_by_pod(self) -> Mapping[Identity, Sequence[str]]:
+        """For each pod that is stopped without the eviction API, the budgets that this violates.
 
-        Each preemption on its own may be within a budget, whose status follows only later.
+        The stopped pods are counted here, because a budget's status is updated only later: each
+        preemption may look allowed, although together they are not.
         """
         initial = self.world.initial
-        down = Counter[str]()
-        budgets = initial.snapshot.all(PodDisruptionBudget)
-        found = dict[Identity, list[str]]()
-        kept = self.world.snapshot.all(PodDisruptionBudget)
-        unasked = (each.disruption not in (None, Disruption.EVICTED) for each in self.world.events)
-        for event in self.world.events if budgets and any(unasked) else ():
+        initial_budgets = initial.snapshot.all(PodDisruptionBudget)
+        final_budgets = self.world.snapshot.all(PodDisruptionBudget)
+        ignores_budgets = (
+            event.disruption not in (None, Disruption.EVICTED) for event in self.world.events
+        )
+        if not initial_budgets or not any(ignores_budgets):
+            return {}
+        pods_down = Counter[str]()
+        broken = dict[Identity, list[str]]()
+        for event in self.world.events:
             if event.code == "ready":
-                down.subtract(initial.budgets.of(event.pod.pod))
+                pods_down.subtract(initial.budgets.of(event.pod.pod))
             elif event.pod.ready and (event.code == "deleted" or event.disruption):
-                for key in filter(kept.__contains__, initial.budgets.of(event.pod.pod)):
-                    down[key] += 1
-                    is_unasked = event.disruption not in (None, Disruption.EVICTED)
-                    if is_unasked and down[key] > _spare(budgets[key]):
-                        found.setdefault((event.pod.key, event.pod.uid), []).append(key)
-        return found
+                for key in filter(final_budgets.__contains__, initial.budgets.of(event.pod.pod)):
+                    pods_down[key] += 1
+                    ignores_budget = event.disruption not in (None, Disruption.EVICTED)
+                    if ignores_budget and pods_down[key] > _spare_pods(initial_budgets[key]):
+                        broken.setdefault((event.pod.key, event.pod.uid), []).append(key)
+        return broken
 
     def budgets_broken_by(self, pods: Iterable[LivePod]) -> set[str]:
-        return {key for live in pods for key in self._breaks.get((live.key, live.uid), ())}
+        """Return the keys of the budgets that were violated when these pods were stopped."""
+        return {
+            key
+            for live in pods
+            for key in self._broken_budgets_by_pod.get((live.key, live.uid), ())
+        }
 
 
 def ready_counts(
     ready: Iterable[Identity], events: Iterable[SimulationEvent]
 ) -> tuple[list[tuple[Seconds, int]], int]:
-    """Return the number of Ready pods over time and in the end, given those at the start.
+    """Return (time, number of Ready pods) after each change, and the number in the end.
 
-    Until the end, a DaemonSet's pod that goes with its node is not missed.
+    `ready` are the pods that are Ready at the start. A DaemonSet pod that is lost with its node is
+    not needed any more, so it does not lower the numbers over time. It does lower the final number.
     """
     ready = set(ready)
     gone_with_node = 0
@@ -253,6 +311,7 @@ def ready_counts(
 
 
 def _seconds_below(limit: int, counts: Sequence[tuple[Seconds, int]]) -> int:
+    """Return the total time for which the number of Ready pods in `counts` is below `limit`."""
     spans = (end - start for (start, count), (end, _) in pairwise(counts) if count < limit)
     return math.ceil(sum(spans))
 
@@ -264,12 +323,16 @@ def owner_in(event: SimulationEvent) -> Owner:
 
 def active_pods_of(owner: Owner, store: ObjectStore) -> list[LivePod]:
     """Return the active pods of a workload, which may be a pod without a controller."""
-    bare = store.pods.get(f"{owner.namespace}/{owner.name}") if owner.kind == BARE_POD else None
-    return [live for live in ([bare] if bare else store.pods_of_workload(owner)) if live.active]
+    if owner.kind == BARE_POD and (bare_pod := store.pods.get(f"{owner.namespace}/{owner.name}")):
+        return [bare_pod] if bare_pod.active else []
+    return [live for live in store.pods_of_workload(owner) if live.active]
 
 
 def name_of(owner: Owner, pods: Sequence[LivePod], state: InitialState) -> ObjectName:
-    """Name the pods' workload. It is the Deployment even if only its ReplicaSet was read."""
+    """Return the name under which a report shows the workload `owner` of these pods.
+
+    That is the Deployment, even if only its ReplicaSet was read.
+    """
     if not pods or not pods[0].owner:
         return ObjectName(*owner)
     kind, name = workload_kind_and_name(pods[0].pod, state.snapshot)
@@ -286,8 +349,8 @@ def _count_with_node(pods: Iterable[LivePod]) -> int:
     return sum(bool(live.node) for live in pods)
 
 
-def _spare(budget: PodDisruptionBudget) -> int:
-    """Return how many more Ready pods a budget has than it wants, which may be negative."""
+def _spare_pods(budget: PodDisruptionBudget) -> int:
+    """Return how many more Ready pods a budget has than it requires; negative if it lacks some."""
     status = budget.status
     return status.disruptions_allowed or min(0, status.current_healthy - status.desired_healthy)
 

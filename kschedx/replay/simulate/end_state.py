@@ -1,4 +1,11 @@
-"""Reads the Outcome of one workload from the state in which a simulation has ended."""
+"""Computes the `Outcome` of one workload from the state in which a simulation has ended.
+
+The outcome answers "does the workload get its pods, and at what cost?": how many pods got a node
+and became Ready, what stops the rest, which pods were preempted, and which nodes were added. It is
+used to judge a rollout, a drain or a proposed fix. A fix edits the cluster before the simulation
+starts, so the code compares three states: `before` (without the fix), `world.initial` (with it),
+and `world` (the end).
+"""
 
 from collections import Counter
 from collections.abc import Container, Iterable, Iterator, Sequence
@@ -35,49 +42,57 @@ from kschedx.replay.simulate.world import World
 
 
 def read_outcome(world: World, owner: Owner, before: InitialState | None = None) -> Outcome:
-    """Return how far a workload has got. `before` is the cluster without the tested edits."""
+    """Return how far a workload has got in a simulation that has ended.
+
+    `before` is the cluster without the fix that is being tested. By default, it is the state in
+    which the simulation started.
+    """
     return EndState(world, owner, before or world.initial).outcome()
 
 
 class EndState(Record, dict=True):
-    """One workload in a simulation that has ended."""
+    """Computes the outcome of the workload `owner` in a simulation that has ended."""
 
     world: World
     owner: Owner
     before: InitialState
     whole: EffectReader | None = None
-    """The reader of a whole rollout or drain, to which all but its `anyway` is charged."""
+    """The effects of a whole rollout or drain; None if only `owner` is of interest.
+
+    If it is set, every preemption counts as a cost, unless it would also happen without the change.
+    """
     events: Sequence[SimulationEvent] | None = None
-    """The events to read, if not all. A drain gives each of its many workloads its own."""
+    """The events to read; None for all. A drain has many workloads, and gives each its own."""
 
     def outcome(self) -> Outcome:
-        first = self._pods_in(self.before.store)
-        with_node = [live for live in first if live.node]
-        most = max(self._wanted, self._wanted_before)
-        waiting = min(max(len(first), self._wanted) - len(with_node), most)
-        ready_before, lowest, after = self._ready_counts()
+        pods_before = self._pods_in(self.before.store)
+        had_node = [live for live in pods_before if live.node]
+        # The waiting pods are those that were Pending before, and those that did not exist yet.
+        most_wanted = max(self._wanted, self._wanted_before)
+        waiting = min(max(len(pods_before), self._wanted) - len(had_node), most_wanted)
+        ready_before, lowest_ready, ready_after = self._ready_counts()
         # A surge pod that the fix's rollout adds is none of those that waited.
-        needed = max(min(len(first), len(self._pods)), self._wanted)
-        lacking = max(0, needed - sum(bool(live.node) for live in self._pods))
+        needed = max(min(len(pods_before), len(self._final_pods)), self._wanted)
+        still_waiting = max(0, needed - sum(bool(live.node) for live in self._final_pods))
         # A pod that a lower number of replicas removes gets no node, and lacks none.
         waiting -= min(waiting, max(0, self._wanted_before - self._wanted))
         return Outcome(
             ObjectName(*self.owner),
             self._wanted,
-            ready=sum(live.ready for live in self._new),
+            ready=sum(live.ready for live in self._updated_pods),
             ready_before=ready_before,
-            lowest_ready=lowest,
+            lowest_ready=lowest_ready,
             waiting=waiting,
-            placed=max(0, waiting - lacking, min(waiting, self._count_bound(first))),
-            ready_after=after,
-            replaces_pods=len(self._updated(with_node)) < len(with_node) or self._restarts_pods,
-            stop=self._stop(),
+            placed=max(0, waiting - still_waiting, min(waiting, self._count_bound(pods_before))),
+            ready_after=ready_after,
+            replaces_pods=len(self._only_updated(had_node)) < len(had_node) or self._restarts_pods,
+            stop=self._find_stop(),
             added_nodes=tuple(self._added_nodes()),
             evictions=tuple(self._evictions()),
-            evicted_instead=self._evicted_instead(),
+            evicted_instead=self._alternative_victims(),
             cascades=self._cascades,
             broken_budgets=self._broken_budgets(),
-            others_placed=tuple(self._others_placed()),
+            others_placed=tuple(self._other_pods_placed()),
             assumptions=tuple(self._controller.update_assumptions()) if self._controller else (),
             not_checked=self._why_not_checked(),
             nodes=tuple(dict.fromkeys(e.node for e in self._own_events if e.code == "bound")),
@@ -101,50 +116,57 @@ class EndState(Record, dict=True):
 
     @cached_property
     def _controller(self) -> Controller[Workload] | None:
+        """The workload's simulated controller; None for a bare pod or a workload without one."""
         is_stored = self.owner in self.world.store.workloads
         return controller_of(self.world, self.owner) if is_stored else None
 
     @cached_property
     def _wanted(self) -> int:
+        """The number of pods that the workload should have in the end."""
         if self._controller is None:
-            return len(self._pods_in(self.before.store) or self._pods)  # a bare pod may be new
+            # A bare pod may be new, and then exists only in the end.
+            return len(self._pods_in(self.before.store) or self._final_pods)
         return self._controller.desired_pods()
 
     @property
     def _wanted_before(self) -> int:
-        old, new = (each.store.workloads.get(self.owner) for each in (self.before, self.world))
+        """The number of pods that the workload should have had before `replicas` was changed."""
+        old = self.before.store.workloads.get(self.owner)
+        new = self.world.store.workloads.get(self.owner)
         return self._wanted + (old.replicas - new.replicas if old and new else 0)
 
     @cached_property
-    def _pods(self) -> list[LivePod]:
+    def _final_pods(self) -> list[LivePod]:
         return self._pods_in(self.world.store)
 
     @cached_property
-    def _new(self) -> Sequence[LivePod]:
-        return self._updated(self._pods)
+    def _updated_pods(self) -> Sequence[LivePod]:
+        """The final pods that have the wanted revision."""
+        return self._only_updated(self._final_pods)
 
-    def _count_bound(self, first: Iterable[LivePod]) -> int:
-        """Count the waiting pods that have got a node, even if a later pod gets none."""
-        with_node = {(live.key, live.uid) for live in self._pods if live.node}
-        return sum(not live.node and (live.key, live.uid) in with_node for live in first)
+    def _count_bound(self, pods_before: Iterable[LivePod]) -> int:
+        """Count those of `pods_before` that were Pending, and have a node in the end."""
+        with_node = {(live.key, live.uid) for live in self._final_pods if live.node}
+        return sum(not live.node and (live.key, live.uid) in with_node for live in pods_before)
 
-    def _updated(self, pods: Sequence[LivePod]) -> Sequence[LivePod]:
+    def _only_updated(self, pods: Sequence[LivePod]) -> Sequence[LivePod]:
         return self._controller.updated_pods(pods) if self._controller else pods
 
-    def _owns(self, event: SimulationEvent) -> bool:
+    def _is_own_event(self, event: SimulationEvent) -> bool:
         return owner_in(event) == self.owner
 
     @cached_property
     def _own_events(self) -> list[SimulationEvent]:
-        return list(filter(self._owns, self._events))
+        return list(filter(self._is_own_event, self._events))
 
     @property
     def _restarts_pods(self) -> bool:
+        """Whether a pod that had a node was deleted, although the workload was not scaled down."""
         deleted = (event.pod for event in self._own_events if event.code == "deleted")
-        stops = any(
+        deletes_placed_pod = any(
             self.before.has(live) and self.before.store.pods[live.key].node for live in deleted
         )
-        return stops and self._wanted >= self._wanted_before
+        return deletes_placed_pod and self._wanted >= self._wanted_before
 
     @property
     def _events(self) -> Sequence[SimulationEvent]:
@@ -155,112 +177,133 @@ class EndState(Record, dict=True):
         effect = self._reader.effect(self.owner)
         return effect.before, effect.lowest.min, effect.after.min
 
-    def _stop(self) -> Stop | None:
+    def _find_stop(self) -> Stop | None:
+        """Return what keeps the workload from having all pods updated and Ready; else None."""
         world = self.world
-        pods = self._pods
-        if sum(live.ready for live in self._new) == self._wanted == len(pods):
+        pods = self._final_pods
+        if sum(live.ready for live in self._updated_pods) == self._wanted == len(pods):
             return None
         if pending := next((live for live in pods if not live.node), None):
             return Stop(StopCode.NO_NODE, pending.key, why_pending(world, pending))
         refusal = world.refusal_of(self.owner)
-        if refusal and (isinstance(refusal, QuotaRefusal) or len(self._new) < self._wanted):
+        if refusal and (
+            isinstance(refusal, QuotaRefusal) or len(self._updated_pods) < self._wanted
+        ):
             return Stop(StopCode.REFUSED, reason=refusal.message)
         unready = [live for live in pods if not live.ready]
         for live in unready:
             if obstacle := self._why_not_started(live):
                 return Stop(StopCode.CANNOT_START, live.key, obstacle)
-        if unready and len(self._new) == self._wanted:
+        if unready and len(self._updated_pods) == self._wanted:
             return Stop(StopCode.NOT_READY, unready[0].key)
-        old = [live for live in pods if live not in self._new]
+        old_pods = [live for live in pods if live not in self._updated_pods]
         healthy = not unready and len(pods) == self._wanted
-        held = self._controller.held_by(old, healthy=healthy) if self._controller else ""
-        if held:
-            return Stop(StopCode.HELD, reason=held)
+        setting = self._controller.held_by(old_pods, healthy=healthy) if self._controller else ""
+        if setting:
+            return Stop(StopCode.HELD, reason=setting)
         return Stop(StopCode.STALLED, unready[0].key if unready else "")
 
     def _why_not_started(self, live: LivePod) -> str:
+        """Return what keeps a pod with a node from starting; "" if nothing is known."""
         if obstacle := self.world.cannot_start.get(live.uid):
             return obstacle.clause
         volumes = self.world.attachments.attached_elsewhere(live.pod, self.world.snapshot)
         return volumes[0].sentence(live.pod.namespace) if volumes else ""
 
     def _why_not_checked(self) -> str:
+        """Return why the real cluster may end differently for this workload; "" if it does not."""
         world = self.world
         if not world.settled:
             return Unknown.ENDLESS.of()
-        if world.count_unsimulated_pods(self.owner) and all(live.node for live in self._pods):
-            return Unknown.TOO_MANY_PODS.of(len(self._pods), self._wanted)
-        family = map(str, world.store.with_replica_sets(self.owner))
-        subjects = *(live.key for live in self._pods), *family
-        return next(filter(None, map(world.not_checked.get, subjects)), "")
+        # If a simulated pod is Pending already, the pods beyond the limit change nothing.
+        if world.count_unsimulated_pods(self.owner) and all(live.node for live in self._final_pods):
+            return Unknown.TOO_MANY_PODS.of(len(self._final_pods), self._wanted)
+        workload_keys = map(str, world.store.with_replica_sets(self.owner))
+        keys = *(live.key for live in self._final_pods), *workload_keys
+        return next(filter(None, map(world.not_checked.get, keys)), "")
 
     # Other workloads
 
     @cached_property
     def _preemptions(self) -> list[SimulationEvent]:
-        """The preemptions by the workload's pods, and by the replacements of their victims.
+        """The preemptions that count as a cost of this outcome.
 
-        It also has those by other waiting pods on a node that a fix has changed, as by an uncordon.
+        They are those by the workload's pods, by the replacements of their victims, and by any pod
+        on a node that the fix has changed, as by an uncordon. See also `whole`.
         """
-        found = list[SimulationEvent]()
-        losers = set[Owner | None]()
+        preemptions = list[SimulationEvent]()
+        victim_owners = set[Owner | None]()
         for event in self._events:
-            follows = event.pod.owner in losers and not self.world.initial.has(event.pod)
-            is_caused = self.whole is not None and not self.whole.anyway.has(event.pod)
-            if event.code == "preempts" and (
-                self._owns(event) or follows or is_caused or self._is_changed(event.node)
+            if event.code != "preempts":
+                continue
+            pod = event.pod
+            replaces_victim = pod.owner in victim_owners and not self.world.initial.has(pod)
+            is_due_to_change = self.whole is not None and not self.whole.anyway.has(pod)
+            if (
+                self._is_own_event(event)
+                or replaces_victim
+                or is_due_to_change
+                or self._is_changed_by_fix(event.node)
             ):
-                found.append(event)
+                preemptions.append(event)
                 victims = filter(None, map(self.before.store.pods.get, event.facts["victims"]))
-                losers.update(victim.owner for victim in victims)
-        return found
+                victim_owners.update(victim.owner for victim in victims)
+        return preemptions
 
-    def _is_changed(self, node: str) -> bool:
-        was, now = (state.cluster.nodes.get(node) for state in (self.before, self.world.initial))
-        return was is not None and now is not None and was.node != now.node
+    def _is_changed_by_fix(self, node_name: str) -> bool:
+        old = self.before.cluster.nodes.get(node_name)
+        new = self.world.initial.cluster.nodes.get(node_name)
+        return old is not None and new is not None and old.node != new.node
 
     @property
     def _cascades(self) -> bool:
         """Whether another workload preempts after it has lost a pod to preemption."""
-        losers = set[Owner | None]()
+        preempted = set[Owner | None]()
         for event in self._preemptions:
-            if event.workload not in (None, self.owner) and event.workload in losers:
+            if event.workload not in (None, self.owner) and event.workload in preempted:
                 return True
             victims = filter(None, map(self.before.store.pods.get, event.facts["victims"]))
-            losers.update(self.before.store.workload_of(live) for live in victims if live.node)
+            preempted.update(self.before.store.workload_of(live) for live in victims if live.node)
         return False
 
     @cached_property
     def _victims(self) -> list[LivePod]:
-        """The preempted pods. One that has just got its node loses nothing, if it comes back."""
+        """The preempted pods, as they were in `before`.
+
+        A pod that was Pending has only just got its node, and loses nothing if it is replaced. It
+        counts only if it has no controller, or in a rollout or drain, where it may run for a while.
+        """
         stopped = (live for event in self._preemptions for live in event.facts["stops"])
         keys = dict.fromkeys(live.key for live in stopped if self.before.has(live))
         pods = filter(None, map(self.before.store.pods.get, keys))
-        may_run = self.whole is not None  # a rollout or a drain takes a while
+        may_run = self.whole is not None
         return [live for live in pods if live.active and (live.node or may_run or not live.owner)]
 
     def _evictions(self) -> Iterator[Evictions]:
+        """Yield the preempted pods of each workload, with the number that get a node again."""
         for owner, lost in by_workload(self._victims, self.before).items():
             effect = self._reader.effect(owner)
-            lacks = len(lost.pods) if owner.kind == BARE_POD else effect.unplaced
+            not_returning = len(lost.pods) if owner.kind == BARE_POD else effect.unplaced
             if not lost.nodes:  # they were Pending before, so the effect counts no loss
-                lacks = max(0, lost.of - _count_with_node(owner, self.world.store))
-            returning = None if effect.not_checked else max(0, len(lost.pods) - lacks)
-            yield replace(lost, returning=returning, awaited_autoscaler=self._awaited_by(owner))
+                not_returning = max(0, lost.of - _count_with_node(owner, self.world.store))
+            returning = None if effect.not_checked else max(0, len(lost.pods) - not_returning)
+            autoscaler = self._awaited_autoscaler(owner)
+            yield replace(lost, returning=returning, awaited_autoscaler=autoscaler)
 
-    def _awaited_by(self, owner: Owner) -> str:
-        """Return the autoscaler whose node a new pod of the workload gets; empty if none does."""
-        new = (
-            live for live in active_pods_of(owner, self.world.store) if not self.before.has(live)
-        )
-        nodes = filter(None, (self.world.scaled_up.get(live.node) for live in new))
-        return next(map(autoscaler_of_node, nodes), "")
+    def _awaited_autoscaler(self, owner: Owner) -> str:
+        """Return the autoscaler that has added the node of a new pod of `owner`; "" if none."""
+        for live in active_pods_of(owner, self.world.store):
+            if not self.before.has(live) and (node := self.world.scaled_up.get(live.node)):
+                return autoscaler_of_node(node)
+        return ""
 
-    def _evicted_instead(self) -> tuple[ObjectName, ...]:
+    def _alternative_victims(self) -> tuple[ObjectName, ...]:
+        """Return the spared workloads whose pods the scheduler could just as well have chosen."""
         keys = {key for event in self._preemptions for key in event.facts["equals"]}
         pods = [live for live in map(self.before.store.pods.get, keys) if live and live.node]
-        groups, taken = (by_workload(each, self.before) for each in (pods, self._victims))
-        return tuple(sorted(groups[owner].workload for owner in groups.keys() - taken.keys()))
+        possible = by_workload(pods, self.before)
+        chosen = by_workload(self._victims, self.before)
+        return tuple(sorted(possible[owner].workload for owner in possible.keys() - chosen.keys()))
 
     def _broken_budgets(self) -> tuple[str, ...]:
         broken = {key for event in self._preemptions for key in event.facts["budgets"]}
@@ -269,60 +312,85 @@ class EndState(Record, dict=True):
 
     @cached_property
     def _new_nodes(self) -> dict[str, Node]:
-        """The autoscalers' nodes for these pods and their victims, by name.
+        """The nodes that autoscalers have added for the workload and its victims, by name.
 
-        A changed pool grows for all who wait for it, so all its new nodes count.
+        If the fix changes a NodePool or a ConfigMap, a pool may grow for all pods that wait for it.
+        All new nodes of a pool in use then count.
         """
         world = self.world
-        owners = {live.owner for live in self._victims} - {None}
-        bound = (event for event in self._events if event.code == "bound")
-        used = {e.node for e in bound if self._owns(e) or e.pod.owner in owners}
-        is_changed = any(
+        victim_owners = {live.owner for live in self._victims} - {None}
+        used_nodes: set[str] = set()
+        for event in self._events:
+            if event.code != "bound":
+                continue
+            if self._is_own_event(event) or event.pod.owner in victim_owners:
+                used_nodes.add(event.node)
+        changes_pools = any(
             self.before.snapshot.all(kind) != world.initial.snapshot.all(kind)
             for kind in (NodePool, ConfigMap)
         )
-        pools = {
-            pool_label(n) for name, n in world.scaled_up.items() if is_changed and name in used
+        added = world.scaled_up
+        used_pools = {
+            pool_label(node) for name, node in added.items() if changes_pools and name in used_nodes
         }
-        return {k: n for k, n in world.scaled_up.items() if k in used or pool_label(n) in pools}
+        return {
+            name: node
+            for name, node in added.items()
+            if name in used_nodes or pool_label(node) in used_pools
+        }
 
     def _added_nodes(self) -> Iterator[PoolGrowth]:
-        counts = Counter((pool_label(n), autoscaler_of_node(n)) for n in self._new_nodes.values())
-        return (PoolGrowth(pool, count, name) for (pool, name), count in sorted(counts.items()))
+        nodes = self._new_nodes.values()
+        counts = Counter((pool_label(node), autoscaler_of_node(node)) for node in nodes)
+        for (pool, autoscaler), count in sorted(counts.items()):
+            yield PoolGrowth(pool, count, autoscaler)
 
-    def _others_placed(self) -> Iterator[str]:
-        old = self.before.cluster
-        new = self.world.initial.cluster
-        own = {*(live.node for live in self._pods), *self._new_nodes}
+    def _other_pods_placed(self) -> Iterator[str]:
+        """Yield the keys of other workloads' Pending pods that get, and keep, the new room.
+
+        That room is on a node that the fix has added or changed, or on one that an autoscaler has
+        added for this workload.
+        """
+        without_fix = self.before.cluster
+        with_fix = self.world.initial.cluster
+        own_nodes = {*(live.node for live in self._final_pods), *self._new_nodes}
         evicted = {key for event in self._preemptions for key in event.facts["victims"]}
         for event in self._events:
-            if event.code == "bound" and event.pod.key in old.waiting and not self._owns(event):
-                was = old.nodes.get(event.node)
-                now = new.nodes.get(event.node)
-                is_edited = now is not None and (was is None or _differ(was, now))
-                stays = event.pod.key not in evicted
-                if stays and (is_edited or (now is None and event.node in own)):
-                    yield event.pod.key
+            binds_pending_pod = event.code == "bound" and event.pod.key in without_fix.waiting
+            if not binds_pending_pod or self._is_own_event(event):
+                continue
+            old_node = without_fix.nodes.get(event.node)
+            new_node = with_fix.nodes.get(event.node)
+            if new_node is None:  # the node has joined during the simulation
+                is_new_room = event.node in own_nodes
+            else:
+                is_new_room = old_node is None or _nodes_differ(old_node, new_node)
+            if is_new_room and event.pod.key not in evicted:
+                yield event.pod.key
 
 
 class GroupEndState(EndState, kw_only=True):
-    """Waiting pods of any workloads in a simulation that has ended. The first gives `owner`."""
+    """Computes one outcome for a group of Pending pods, which may belong to different workloads.
+
+    `owner` is the workload of the first pod, and gives the outcome its name.
+    """
 
     keys: frozenset[str]
+    """The pods of the group, as "namespace/name"."""
 
     def _pods_in(self, store: ObjectStore) -> list[LivePod]:
         pods = filter(None, map(store.pods.get, sorted(self.keys)))
         return [live for live in pods if live.active]
 
-    def _owns(self, event: SimulationEvent) -> bool:
+    def _is_own_event(self, event: SimulationEvent) -> bool:
         return event.pod.key in self.keys
 
     def _ready_counts(self) -> tuple[int, int, int]:
         ready_in = self._reader.ready_in
-        before = len(ready_in(self._pods_in(self.before.store)))
-        ready = ready_in(self._pods_in(self.world.initial.store))
-        counts, after = ready_counts(ready, self._own_events)
-        return before, min(before, *(count for _, count in counts)), after
+        ready_before = len(ready_in(self._pods_in(self.before.store)))
+        ready_at_start = ready_in(self._pods_in(self.world.initial.store))
+        timeline, ready_after = ready_counts(ready_at_start, self._own_events)
+        return ready_before, min(ready_before, *(count for _, count in timeline)), ready_after
 
     @cached_property
     def _controller(self) -> None:
@@ -330,13 +398,18 @@ class GroupEndState(EndState, kw_only=True):
 
     @cached_property
     def _wanted(self) -> int:
-        """The pods that are left. A controller may remove some, as in a rollout."""
-        evicted = {key for e in self._events if e.code == "preempts" for key in e.facts["victims"]}
-        return len(self.keys.intersection(evicted).union(live.key for live in self._pods))
+        """The number of the group's pods that still exist, or were preempted.
+
+        A pod that its controller has removed, as in a rollout, is no longer wanted.
+        """
+        preemptions = (event for event in self._events if event.code == "preempts")
+        evicted = {key for event in preemptions for key in event.facts["victims"]}
+        return len(self.keys.intersection(evicted).union(live.key for live in self._final_pods))
 
 
-def _differ(one: NodeView, other: NodeView) -> bool:
-    return one.node != other.node or len(one.pods) != len(other.pods)
+def _nodes_differ(old: NodeView, new: NodeView) -> bool:
+    """Return whether the Node object, or the number of pods on the node, has changed."""
+    return old.node != new.node or len(old.pods) != len(new.pods)
 
 
 def _count_with_node(owner: Owner, store: ObjectStore) -> int:
@@ -344,62 +417,66 @@ def _count_with_node(owner: Owner, store: ObjectStore) -> int:
 
 
 def by_workload(pods: Iterable[LivePod], before: InitialState) -> dict[Owner, Evictions]:
-    """Group the evicted pods, as if all came back."""
+    """Group evicted pods by workload. The results assume that every replacement gets a node."""
     groups: dict[Owner, list[LivePod]] = {}
     for live in pods:
         owner = before.store.workload_of(live) or Owner(BARE_POD, *live.key.split("/", 1))
         groups.setdefault(owner, []).append(live)
-    found = {}
+    evictions = {}
     for owner, lost in groups.items():
-        found[owner] = Evictions(
-            name_of(owner, lost, before),
-            tuple(live.key for live in lost),
-            _count_with_node(owner, before.store) + sum(not live.node for live in lost),
+        evictions[owner] = Evictions(
+            workload=name_of(owner, lost, before),
+            pods=tuple(live.key for live in lost),
+            # A victim that was Pending before has got a node meanwhile.
+            of=_count_with_node(owner, before.store) + sum(not live.node for live in lost),
             returning=len(lost),
             priority=max(live.view.priority for live in lost),
             nodes=tuple(dict.fromkeys(live.node for live in lost if live.node)),
         )
-    return found
+    return evictions
 
 
 def with_moves(
-    outcome: Outcome, keys: Sequence[str], before: InitialState, held: Container[str] = ()
+    outcome: Outcome, keys: Sequence[str], before: InitialState, not_replaced: Container[str] = ()
 ) -> Outcome:
-    """Add the pods that were moved, one at a time, before the simulation began.
+    """Add to an outcome the cost of the running pods that a fix evicts before the simulation.
 
-    Those that are `held` stay away.
+    A fix can make room by moving pods: it evicts them one at a time, and their replacements go to
+    other nodes. `keys` are these pods. Those in `not_replaced` are stopped, and do not come back.
     """
-    moved = {
-        owner: replace(each, returning=sum(key not in held for key in each.pods))
-        for owner, each in by_workload(map(before.store.pods.__getitem__, keys), before).items()
-    }
+    moves: dict[Owner, Evictions] = {}
+    moved_pods = map(before.store.pods.__getitem__, keys)
+    for owner, move in by_workload(moved_pods, before).items():
+        moves[owner] = replace(move, returning=sum(key not in not_replaced for key in move.pods))
     lowest = outcome.lowest_ready
-    if any(each.workload == outcome.workload for each in moved.values()):
+    if any(move.workload == outcome.workload for move in moves.values()):
         lowest = max(0, min(lowest, outcome.ready_before - 1))
-    effects = {each.owner: each for each in outcome.effects}
-    for owner, each in moved.items():
-        effects[owner] = _with_move(effects.get(owner), owner, each, before)
+    effects = {effect.owner: effect for effect in outcome.effects}
+    for owner, move in moves.items():
+        effects[owner] = _effect_with_move(effects.get(owner), owner, move, before)
     return replace(
         outcome,
         effects=worst_first(effects.values()),
         lowest_ready=lowest,
-        evictions=(*(replace(each, is_move=True) for each in moved.values()), *outcome.evictions),
-        otherwise=outcome.otherwise and with_moves(outcome.otherwise, keys, before, held),
+        evictions=(*(replace(move, is_move=True) for move in moves.values()), *outcome.evictions),
+        otherwise=outcome.otherwise and with_moves(outcome.otherwise, keys, before, not_replaced),
     )
 
 
-def _with_move(known: Effect | None, owner: Owner, move: Evictions, before: InitialState) -> Effect:
-    """Return the effect on a workload whose pods were moved, and may be preempted as well."""
+def _effect_with_move(
+    effect: Effect | None, owner: Owner, move: Evictions, before: InitialState
+) -> Effect:
+    """Add moved pods to the simulation's `effect` on their workload, which is None if untouched."""
     pods = active_pods_of(owner, before.store)
     count = len(move.pods)
     ready = sum(live.ready for live in pods)
-    if known is None:
+    if effect is None:
         after = Range.of(max(0, ready - move.left_pending))
-        known = Effect(move.workload, owner, len(pods), ready, after, after, Range.of(0))
-    lowest = max(0, ready - 1)
+        effect = Effect(move.workload, owner, len(pods), ready, after, after, Range.of(0))
+    lowest = max(0, ready - 1)  # the pods are moved one at a time
     return replace(
-        known,
-        lowest=Range(min(known.lowest.min, lowest), min(known.lowest.max, lowest)),
-        evicted=Range(known.evicted.min + count, known.evicted.max + count),
-        disruptions=(Disruption.EVICTED, *known.disruptions),
+        effect,
+        lowest=Range(min(effect.lowest.min, lowest), min(effect.lowest.max, lowest)),
+        evicted=Range(effect.evicted.min + count, effect.evicted.max + count),
+        disruptions=(Disruption.EVICTED, *effect.disruptions),
     )

@@ -1,4 +1,10 @@
-"""The events of a simulation: their codes, the queue of future ones, and the past ones."""
+"""The planned and the recorded events of a simulation.
+
+A `PlannedEvent` lies in the future, such as "pod web-1 stops at second 30". It waits in the
+`EventQueue`, and has one of the constants below as its code. A `SimulationEvent` records something
+that has happened to a pod, such as "bound" or "preempts". The results of a simulation are computed
+from those records.
+"""
 
 import enum
 import heapq
@@ -11,10 +17,13 @@ from kschedx.model.cluster.ownership import Owner
 from kschedx.replay.simulate.live_pod import LivePod
 
 STOPPED: Final = "stopped"
+"""Event code for a deleted pod whose containers have stopped."""
 GONE: Final = "gone"
+"""Event code for the removal of a pod object from the API server."""
 ATTACHED: Final = "attached"
 """Event code for a volume that gets attached to a pod's node."""
 STARTED: Final = "started"
+"""Event code for a pod whose containers have started, which normally makes it Ready."""
 RESYNC: Final = "resync"
 """Event code for a delayed sync of a workload by its controller."""
 ARRIVES: Final = "arrives"
@@ -22,7 +31,7 @@ ARRIVES: Final = "arrives"
 CLIENT: Final = "client"
 """Event code for the next step of a program outside the cluster, such as kubectl."""
 EVICTION: Final = "eviction"
-"""Event code for the end of a pod's toleration."""
+"""Event code for a step of an eviction by taint: a node is tainted, or a toleration ends."""
 AUTOSCALER: Final = "autoscaler"
 """Event code for a step of the node autoscaler.
 
@@ -67,14 +76,16 @@ class SimulationEvent(Record):
     workload: Owner | None
     """The pod's topmost workload, such as a Deployment rather than its ReplicaSet."""
     facts: Mapping[str, Any] = field(default_factory=dict)
+    """Details that depend on `code`, such as the `victims` of a `preempts` event."""
 
     @property
     def disruption(self) -> Disruption | None:
+        """What stops the pod in this event; None if nothing does, or its own controller does."""
         return self.facts.get("by")
 
     @property
     def ends_readiness(self) -> bool:
-        """Whether the pod counts as not Ready from then on."""
+        """Whether the pod counts as not Ready after this event."""
         restarts = self.code == "updated-in-place" and not self.pod.ready
         return restarts or self.code in ("deleted", "gone", "refused", "node-failed")
 
@@ -89,6 +100,7 @@ class PlannedEvent(NamedTuple):
     It is the pod's key if the event removes a pod, and empty otherwise.
     """
     number: int
+    """A counter that keeps otherwise equal events in the order in which they were planned."""
     code: str
     subject: Any
     """The subject of the event: a pod key, a workload, a new pod or a function to call.
@@ -107,12 +119,13 @@ class EventQueue:
         self._added = 0
 
     def add(self, at: Seconds, code: str, subject: Any, uid: str = "") -> None:
-        """Plan an event. `code` is one of the constants in `events.py`."""
+        """Plan an event for the time `at`. `code` is one of the constants in this module."""
         name = str(subject) if code == GONE else ""
         self._added += 1
         heapq.heappush(self._heap, PlannedEvent(at, name, self._added, code, subject, uid))
 
     def next_at(self) -> Seconds | None:
+        """Return the time of the next event; None if no event is planned."""
         return self._heap[0].at if self._heap else None
 
     @property
@@ -131,13 +144,19 @@ class EventQueue:
         Real kubelets may report simultaneous events of one type in any order. `swaps` decides
         whether the second of two such events goes before the first.
         """
-        first = heapq.heappop(self._heap)
-        passed: list[PlannedEvent] = []
-        while self._heap and (self._heap[0].at, self._heap[0].code) == (first.at, first.code):
-            if (passed and first.code != GONE) or not swaps(first, self._heap[0]):
+        chosen = heapq.heappop(self._heap)
+        overtaken: list[PlannedEvent] = []
+        while self._heap:
+            following = self._heap[0]
+            if (following.at, following.code) != (chosen.at, chosen.code):
                 break
-            passed.append(first)
-            first = heapq.heappop(self._heap)
-        for event in passed:
+            # Only removals are overtaken repeatedly, so that the last pod by name can go first.
+            if overtaken and chosen.code != GONE:
+                break
+            if not swaps(chosen, following):
+                break
+            overtaken.append(chosen)
+            chosen = heapq.heappop(self._heap)
+        for event in overtaken:
             heapq.heappush(self._heap, event)
-        return first
+        return chosen

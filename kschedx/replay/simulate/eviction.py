@@ -1,5 +1,8 @@
 """The simulated eviction API, which deletes a pod unless its disruption budget forbids that.
 
+`kubectl drain` removes pods through this API, so the responses here decide whether a simulated
+drain goes on, retries or fails. A budget is a PodDisruptionBudget.
+
 Upstream: pkg/registry/core/pod/storage/eviction.go Create, checkAndDecrement (v1.35.4).
 Differences: if several pods of one budget are evicted at the same moment, one eviction succeeds and
 the others always get a conflict.
@@ -54,7 +57,11 @@ class EvictionAttempt(Record):
 
 
 def is_in_phase_pending(world: World, live: LivePod) -> bool:
-    """Whether a pod has not started. A new pod fails as the old ones do, such as at its image."""
+    """Return whether a pod is in phase Pending, in which no budget protects it.
+
+    A pod that the simulation has created also counts if it is not Ready, and the failing pods of
+    its workload are stuck in that phase, for example because their image cannot be pulled.
+    """
     if live.pod.status.phase == "Pending":
         return True
     return not world.initial.has(live) and world.initial.unready.stays_pending(live, world.store)
@@ -69,17 +76,20 @@ class EvictionApi:
         """The time at which an eviction last changed each budget."""
 
     def evict(self, live: LivePod, grace_seconds: int | None = None) -> EvictionAttempt:
-        """Delete the pod if its disruption budget allows it, and return the response."""
+        """Delete the pod if its disruption budget allows it, and return the response.
+
+        `grace_seconds` overrides the pod's own grace period.
+        """
         world = self._world
         budgets = tuple(sorted(world.budgets.of(live.pod)))
         if live.terminal or live.terminating or is_in_phase_pending(world, live):
-            budgets = ()  # they protect only running pods
+            budgets = ()  # budgets protect only running pods
         if len(budgets) > 1:
             return EvictionAttempt(EvictionResponse.SEVERAL_BUDGETS, budgets)
-        for key in budgets:
-            refused = self._check_and_decrement(live, key)
-            if refused is not None:
-                return EvictionAttempt(refused, budgets)
+        if budgets:
+            refusal = self._check_and_decrement(live, budgets[0])
+            if refusal is not None:
+                return EvictionAttempt(refusal, budgets)
         world.delete(live.key, why="evicted", by=Disruption.EVICTED, grace_seconds=grace_seconds)
         return EvictionAttempt(EvictionResponse.EVICTED, budgets)
 
@@ -104,8 +114,8 @@ class EvictionApi:
         if status.disruptions_allowed <= 0:
             return EvictionResponse.REFUSED
         self._changed_at[key] = world.now
-        # The disruption controller counts anew, but cannot if it does not know the pods'
-        # controllers.
+        # The simulated disruption controller normally recomputes the status. It cannot if the
+        # pods' controllers are unknown, and the decremented value then stays.
         decremented = replace(status, disruptions_allowed=status.disruptions_allowed - 1)
         world.set_objects([replace(budget, status=decremented)])
         return None

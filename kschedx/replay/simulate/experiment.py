@@ -1,4 +1,10 @@
-"""Experiment: a cluster with some edits, simulated for one workload until nothing changes."""
+"""Tests a fix for Pending pods: simulates the edited cluster until nothing changes any more.
+
+To find out whether "add a node" or "lower the memory request" gets a workload running, an
+`Experiment` takes the cluster with those edits, simulates it, and returns the workload's `Outcome`.
+Kubernetes leaves the order of many events open, such as which of two waiting pods gets free room.
+So the least favourable order is simulated first, and further ones where the order may matter.
+"""
 
 from __future__ import annotations
 
@@ -45,22 +51,31 @@ from kschedx.replay.simulate.simulation import Simulation
 from kschedx.replay.simulate.world import World
 
 LACKS: Final = (StopCode.NO_NODE, StopCode.REFUSED, StopCode.CANNOT_START)
-_SAMPLES: Final = (282475249, 1622650073)
+"""The stops at which a pod lacks something: a node, admission, or what it needs to start."""
+_SAMPLE_SEEDS: Final = (282475249, 1622650073)
 """The seeds of the further orders of events that are sampled if pods compete for room."""
 _MAX_SINGLE_JOINS: Final = 20
-"""Further late nodes join together, as each that joins alone has all waiting pods tried again."""
-_SHARE_OF_WAITING: Final = 2
-"""The work for the outcomes of all waiting pods, as a multiple of `MAX_EXTRA_WORK`."""
+"""The most late nodes that join one by one. The rest join together.
+
+Each node that joins alone makes the scheduler try all waiting pods again, which is slow.
+"""
+_WORK_SHARE_FOR_WAITING: Final = 2
+"""The computing budget of `after_waiting`, as a multiple of `MAX_EXTRA_WORK`."""
 
 
 class Wanted(enum.Enum):
-    """The outcomes that a caller uses. For any other, few orders of events are simulated."""
+    """Which outcomes a caller has a use for.
+
+    Once it is clear that the outcome is of no use, no further orders of events are simulated.
+    """
 
     ANY = enum.auto()
     MAY_REACH_GOAL = enum.auto()
+    """The pods get their nodes in at least one order of events, or the result is unknown."""
     REACHES_GOAL = enum.auto()
+    """The pods get their nodes in every simulated order of events."""
     WITHOUT_VICTIMS = enum.auto()
-    """It reaches the goal, and evicts no pod."""
+    """Like `REACHES_GOAL`, and no pod is preempted."""
 
     def includes(self, outcome: Outcome) -> bool:
         if self is Wanted.WITHOUT_VICTIMS:
@@ -70,29 +85,34 @@ class Wanted(enum.Enum):
         return self is Wanted.ANY or outcome.reaches_goal
 
 
-class _Trial(NamedTuple):
-    """One simulated order of events."""
+class _SimulatedOrder(NamedTuple):
+    """The simulation of one order of events, and the workload's outcome in it."""
 
     result: Result
     outcome: Outcome
 
 
 class Experiment(Record, dict=True):
-    """A cluster after some edits, and the workload that they are for."""
+    """A cluster with the edits of a fix, and the workload that the fix should get running."""
 
     control_plane: ControlPlane
     before: InitialState
     """The cluster without the edits."""
     snapshot: Snapshot
+    """The cluster with the edits."""
     owner: Owner
+    """The workload whose outcome is wanted."""
     item: Rollable | None = None
-    """The workload as it is applied; None if no controller acts for the pods of `owner`."""
+    """The version of the workload to apply; None if its controller is not simulated."""
     in_turn: Sequence[str] = ()
-    """New nodes of which each takes pods only when the one before it has taken all it can."""
+    """New nodes that join one at a time, each once the previous one has taken its pods."""
     late: Sequence[str] = ()
-    """New nodes that may join one by one, after the other edits have had their effect."""
+    """New nodes that may join only after the other edits have had their effect.
+
+    Both cases are simulated: they exist from the start, or they join later, one by one.
+    """
     group: frozenset[str] = frozenset()
-    """The waiting pods that the outcome is about, if not those of `owner`."""
+    """The keys of the Pending pods that the outcome is about; empty for those of `owner`."""
     deleted_later: Sequence[str] = ()
     """Waiting pods that are deleted once `item` is applied. Until then, they may preempt."""
     others: Sequence[Workload] = ()
@@ -100,7 +120,7 @@ class Experiment(Record, dict=True):
 
     @classmethod
     def of(cls, control_plane: ControlPlane, snapshot: Snapshot, pod: Pod) -> Self:
-        """Return the experiment without edits, in which the pod's workload only waits."""
+        """Return the experiment without edits, which shows what becomes of the pod's workload."""
         before = control_plane.initial_state(snapshot)
         item = rollable_owner(pod, snapshot)
         if item is not None and not (why_not_simulated(item) or snapshot.unknown):
@@ -109,30 +129,36 @@ class Experiment(Record, dict=True):
         live = before.store.pods.get(pod.key)
         owner = live.owner if live else owner_of(pod.metadata)
         owner = owner or Owner(BARE_POD, pod.namespace, pod.name)
-        top = before.store.top_owner(owner)
-        if top != owner and before.store.workloads[top].members:  # an operator owns its workload
-            owner = top
+        top_owner = before.store.top_owner(owner)
+        # Only an operator's workload has `members`. It stands for all pods of a custom resource.
+        if top_owner != owner and before.store.workloads[top_owner].members:
+            owner = top_owner
         return cls(control_plane, before, snapshot, owner)
 
     def outcome(self, wanted: Wanted = Wanted.ANY) -> Outcome:
-        """Simulate the least favourable order of events, and others if they can differ."""
+        """Return the workload's worst outcome over the orders of events that can differ."""
         result, first = self._first_run
-        if result.world.count_unsimulated_pods(self.owner):  # other orders add nothing
+        if result.world.count_unsimulated_pods(self.owner):
+            # The workload has more pods than are simulated, so other orders add nothing.
             return first
-        return self._over_all_orders(first, result.world, wanted)
+        return self._outcome_over_all_orders(first, result.world, wanted)
 
     def with_next_rollout(self, outcome: Outcome) -> Outcome:
-        """Add what stops a later restart."""
+        """Add to a successful outcome what would stop a later `kubectl rollout restart`."""
         if self.item and outcome.stop is None and outcome.reaches_goal:
             result = self._first_run.result
-            del vars(self)["_first_run"]  # the restart changes its world, so nobody else may get it
+            # The restart continues that simulation and changes it, so drop it from the cache.
+            del vars(self)["_first_run"]
             return replace(outcome, next_rollout=next_rollout(result, self.item))
         return outcome
 
     @cached_property
-    def _first_run(self) -> _Trial:
+    def _first_run(self) -> _SimulatedOrder:
+        """The simulation of the least favourable order of events."""
         first = self._run(Choices())
-        if first.result.world.scale_up_varies:  # new nodes wake all pods at once, the oldest first
+        if first.result.world.scale_up_varies:
+            # Pods compete for an autoscaler's nodes. A new node makes the scheduler retry all
+            # waiting pods at once, the oldest first.
             return self._run(Choices(), by_age=True)
         return first
 
@@ -141,7 +167,7 @@ class Experiment(Record, dict=True):
         return self._run(Choices(), by_age=True).outcome
 
     def to_its_end(self) -> Result:
-        """Simulate one order of events, also beyond the point from which it is sure to complete."""
+        """Simulate one order of events to its end, even if the rollout is sure to complete."""
         return self._run(Choices(), by_age=True).result.continue_with(Settle())
 
     def outcome_in(self, world: World) -> Outcome:
@@ -154,13 +180,16 @@ class Experiment(Record, dict=True):
             return GroupEndState(world, self.owner, self.before, keys=self.group).outcome()
         mark_unknown_scale_ups(world, [*active_pods_of(self.owner, world.store), *replacements])
         outcome = read_outcome(world, self.owner, self.before)
-        others = (read_outcome(world, Owner.of(each), self.before) for each in self.others)
-        return replace(
-            outcome, stuck_neighbours=tuple(filter(None, map(StuckNeighbour.of, others)))
-        )
+        other_outcomes = (read_outcome(world, Owner.of(item), self.before) for item in self.others)
+        stuck_neighbours = tuple(filter(None, map(StuckNeighbour.of, other_outcomes)))
+        return replace(outcome, stuck_neighbours=stuck_neighbours)
 
-    def _over_all_orders(self, first: Outcome, world: World, wanted: Wanted) -> Outcome:
-        """Simulate the other orders of events, and sample more of them if pods preempt."""
+    def _outcome_over_all_orders(self, first: Outcome, world: World, wanted: Wanted) -> Outcome:
+        """Simulate the other orders of events, and sample more of them if pods preempt.
+
+        `first` and `world` are the outcome and the end state of the first simulation.
+        """
+        # Further orders cannot improve the worst outcome. Only MAY_REACH_GOAL looks at the best.
         if wanted is not Wanted.MAY_REACH_GOAL and not wanted.includes(first):
             return first
         outcomes = [first, *self._other_outcomes(first, world)]
@@ -176,52 +205,64 @@ class Experiment(Record, dict=True):
         return search.outcome(self.before)
 
     def _other_outcomes(self, first: Outcome, world: World) -> Iterator[Outcome]:
+        """Yield the outcomes of the orders of events that the first simulation suggests trying."""
         if self.late:
             yield self._run(Choices(), self.late).outcome
-        old = self.before.cluster.nodes
-        now = world.initial.cluster.nodes
-        if len(old) + 1 < len(now) <= chance.MAX_NODES:  # nodes join one by one
-            added = [name for name in now if name not in old and name not in self.in_turn]
-            if first.others_placed:  # the back-off may let other pods come first on each
-                yield self._run(Choices(), added, yields=True).outcome
+        old_nodes = self.before.cluster.nodes
+        all_nodes = world.initial.cluster.nodes
+        adds_several_nodes = len(all_nodes) > len(old_nodes) + 1
+        if adds_several_nodes and len(all_nodes) <= chance.MAX_NODES:
+            # Real nodes join one by one.
+            added = [
+                name for name in all_nodes if name not in old_nodes and name not in self.in_turn
+            ]
+            if first.others_placed:
+                # The workload's pods may be in back-off each time, so that other pods come first.
+                yield self._run(Choices(), added, others_first=True).outcome
             if first.replaces_pods and self.item == self.before.store.workloads.get(self.owner):
                 # A rollout goes on with the first node, and may preempt before the last has come.
                 yield self._run(Choices(), added).outcome
         # Where pods have raced for the same room, let another one win.
-        for other in world.choices.with_other_winners():
-            yield self._run(other).outcome
+        for choices in world.choices.with_other_winners():
+            yield self._run(choices).outcome
         if first.victims or not first.reaches_goal or world.scale_up_varies:
             # The opposite of every choice shows how much better it can end.
             yield self._run(Choices(last=True), with_ties=True).outcome
 
     def _sampled_outcomes(self, first: Outcome, world: World) -> Iterator[Outcome]:
-        """Yield the outcomes of sampled orders, if pods compete for room with the workload's."""
-        is_enough = extra_work_limit()
-        varies = world.scale_up_varies
-        has_victims = world.evictions.total() > 1
-        if not (varies or (has_victims and self._is_involved(first, world))):
+        """Yield the outcomes of pseudo-random orders, if other pods compete with the workload's."""
+        is_out_of_work = extra_work_limit()
+        scale_up_varies = world.scale_up_varies
+        has_several_preemptions = world.evictions.total() > 1
+        may_differ = scale_up_varies or (
+            has_several_preemptions and self._depends_on_preemption_timing(first, world)
+        )
+        if not may_differ:
             return
-        for seed in _SAMPLES:
-            if is_enough():
+        for seed in _SAMPLE_SEEDS:
+            if is_out_of_work():
                 return
             choices = Choices(sample=seed)
             outcome = self._run(choices, by_age=True).outcome
             yield outcome
-            if outcome == first and not varies and len(world.cluster.nodes) > chance.MAX_NODES:
-                return  # a run is costly there, and this one has added nothing
+            adds_nothing = outcome == first and not scale_up_varies
+            if adds_nothing and len(world.cluster.nodes) > chance.MAX_NODES:
+                return  # in a large cluster, another simulation is not worth its cost
 
-    def _is_involved(self, first: Outcome, world: World) -> bool:
+    def _depends_on_preemption_timing(self, first: Outcome, world: World) -> bool:
         """Return whether the timing of preemptions can matter to the workload.
 
-        It cannot if all its pods have their nodes before any victim stops, and none may be one.
+        It cannot if all its pods get their nodes at second 0, before any victim stops, and no
+        preemptor has a higher priority than one of them.
         """
         if first.victims or first.replaces_pods or not first.reaches_goal:
             return True
-        own = {live.key: live.view.priority for live in active_pods_of(self.owner, world.store)}
-        lowest = min(own.values(), default=0)
+        pods = active_pods_of(self.owner, world.store)
+        priorities = {live.key: live.view.priority for live in pods}
+        lowest_priority = min(priorities.values(), default=0)
         return any(
-            (event.code == "bound" and event.at > 0 and event.pod.key in own)
-            or (event.code == "preempts" and event.pod.view.priority > lowest)
+            (event.code == "bound" and event.at > 0 and event.pod.key in priorities)
+            or (event.code == "preempts" and event.pod.view.priority > lowest_priority)
             for event in world.events
         )
 
@@ -231,56 +272,65 @@ class Experiment(Record, dict=True):
         late: Sequence[str] = (),
         *,
         by_age: bool = False,
-        yields: bool = False,
+        others_first: bool = False,
         with_ties: bool = False,
-    ) -> _Trial:
+    ) -> _SimulatedOrder:
         """Simulate one order of events.
 
-        `by_age` tries the oldest waiting pods first, and `yields` all others before its own.
-        `with_ties` lets the choices also decide between nodes that are equally good.
+        `late` are the nodes that join one by one, after all else has settled. `by_age` queues
+        Pending pods of equal priority by age; otherwise the workload's own are normally last.
+        `others_first` keeps the workload's pods out of the queue until the nodes have joined.
+        `with_ties` lets `choices` also decide between nodes that are equally good.
         """
         plane = self.control_plane if with_ties else self.control_plane.without_ties
-        change, completion = self._change(choices, late, by_age=by_age, yields=yields)
+        change, completion = self._build_change(
+            choices, late, by_age=by_age, others_first=others_first
+        )
         result = run(plane, self.snapshot, change, choices)
         outcome = self.outcome_in(result.world)
         if completion.reached:
             outcome = _as_completed(outcome)
-        return _Trial(result, outcome)
+        return _SimulatedOrder(result, outcome)
 
-    def _change(
-        self, choices: Choices, late: Sequence[str], *, by_age: bool, yields: bool
+    def _build_change(
+        self, choices: Choices, late: Sequence[str], *, by_age: bool, others_first: bool
     ) -> tuple[Change, CertainCompletion]:
+        """Return the steps for `_run`, and the check that may end their simulation early."""
         store = self.control_plane.initial_state(self.snapshot).store
         stored = store.workloads.get(self.owner)
         item: Workload | None = self.item
-        own = {live.key: live for live in active_pods_of(self.owner, store)}
+        own_pods = {live.key: live for live in active_pods_of(self.owner, store)}
+        # A node that joins later is in the snapshot already, but stays cordoned until then.
         setup: list[Step] = [Cordon((*self.in_turn, *late))]
         if (
             stored
             and stored.runs_to_completion
-            and len(own) < stored.desired_pods == stored.replicas
+            and len(own_pods) < stored.desired_pods == stored.replicas
         ):
-            item = stored  # it lacks pods, as for a quota, and goes on creating them
+            # This is a Job that lacks pods, as for a quota. Its controller goes on creating them.
+            item = stored
             setup.append(MarkNew((self.owner,)))
         elif item is None and stored is not None and not stored.members:
-            setup.append(_Freeze(self.owner))
+            setup.append(_FreezeWorkload(self.owner))
 
         def is_late(pod: PodView) -> bool:
-            # Its own pods come last, except in the order that takes the opposite choices.
-            return (pod.key in own) != choices.last
+            # The workload's pods come last, except in the most favourable order of events.
+            is_own = pod.key in own_pods
+            return not is_own if choices.last else is_own
 
         def queued_later(world: World) -> frozenset[str]:
-            waiting = [own[key] for key in world.cache.waiting if key in own]
+            waiting = [own_pods[key] for key in world.cache.waiting if key in own_pods]
             # Between the deletion and the creation of a Job, any pod may take its room.
             is_recreated = any(map(self.before.has_on_node, waiting))
-            is_held = yields or (is_recreated and choices.choose(2) == 0)
-            return frozenset(live.key for live in waiting if is_held)
+            if others_first or (is_recreated and choices.choose(2) == 0):
+                return frozenset(live.key for live in waiting)
+            return frozenset()
 
         completion = CertainCompletion(self.owner)
         steps = (
             Apply((*self.others, *filter(None, [item]))),
             DeletePods(tuple(self.deleted_later)),
-            *self._joining_nodes(late),
+            *self._steps_to_join_nodes(late),
             _QueueHeldPods(),
             Settle(completion.check),
         )
@@ -293,17 +343,19 @@ class Experiment(Record, dict=True):
         subjects = frozenset([self.owner])
         return Change(steps, subjects, conditions=conditions, setup=tuple(setup)), completion
 
-    def _joining_nodes(self, late: Sequence[str]) -> Iterator[Step]:
+    def _steps_to_join_nodes(self, late: Sequence[str]) -> Iterator[Step]:
+        """Yield the steps that uncordon the new nodes one by one."""
         if late:
             yield Settle()
+        joining_with_last = late[_MAX_SINGLE_JOINS:-1]
         for name in (*late, *self.in_turn):
             yield Uncordon(name)
-            if name not in late[_MAX_SINGLE_JOINS:-1]:
+            if name not in joining_with_last:
                 yield Settle()
 
 
-class _Freeze(Step):
-    """Let the pods of a workload stay as they are, since its controller is not simulated."""
+class _FreezeWorkload(Step):
+    """Remove a workload whose controller is not simulated, so that its pods stay as they are."""
 
     owner: Owner
 
@@ -317,27 +369,35 @@ class _QueueHeldPods(Step):
     def perform(self, simulation: Simulation) -> None:
         world = simulation.world
         for key in filter(world.queued_later.__contains__, world.initial.cluster.waiting):
-            if world.store.pods.get(key) is (live := world.initial.store.pods[key]):
-                world.enqueue(live)
+            pod_at_start = world.initial.store.pods[key]
+            if world.store.pods.get(key) is pod_at_start:
+                world.enqueue(pod_at_start)
 
 
 def _as_completed(outcome: Outcome) -> Outcome:
-    """Return the outcome of a rollout that was not simulated to its certain end."""
-    after = Range.of(outcome.wanted)
-    effects = (replace(e, after=after) if e.is_subject else e for e in outcome.effects)
+    """Fill in the successful end of a rollout whose simulation `CertainCompletion` cut short."""
+    all_ready = Range.of(outcome.wanted)
+    effects = tuple(
+        replace(effect, after=all_ready) if effect.is_subject else effect
+        for effect in outcome.effects
+    )
     return replace(
-        outcome, ready=outcome.wanted, placed=outcome.waiting, stop=None, effects=tuple(effects)
+        outcome, ready=outcome.wanted, placed=outcome.waiting, stop=None, effects=effects
     )
 
 
 def next_rollout(result: Result, item: Rollable) -> Stop | None:
-    """Restart a workload once all is done, and return what stops its first new pod."""
+    """Restart a workload in a finished simulation, and return what stops its first new pod.
+
+    Return None if that pod starts or may start, or if no restart can be simulated. This continues
+    the simulation, so `result` is outdated afterwards.
+    """
     world = result.world
     owner = Owner.of(item)
     if not item.replaces_pods or not world.is_idle:
         return None
     result.continue_with(
-        Apply((with_restart_annotation(item),)), Settle(_first_pod_is_ready(world, owner))
+        Apply((with_restart_annotation(item),)), Settle(_until_pod_is_ready(world, owner))
     )
     mark_unknown_scale_ups(world, active_pods_of(owner, world.store))
     after = read_outcome(world, owner)
@@ -349,45 +409,56 @@ def next_rollout(result: Result, item: Rollable) -> Stop | None:
 
 
 def after_waiting(control_plane: ControlPlane, snapshot: Snapshot) -> World | None:
-    """Return the cluster once nothing changes any more; None if that is too much work."""
-    is_enough = extra_work_limit(_SHARE_OF_WAITING)
-    change = Change((Settle(lambda _: is_enough()),), conditions=Conditions(is_cut_off=is_enough))
+    """Simulate the unchanged cluster until it is idle, to see which Pending pods get a node.
+
+    Return the end state, or None if the simulation exceeds its computing budget.
+    """
+    is_out_of_work = extra_work_limit(_WORK_SHARE_FOR_WAITING)
+    change = Change(
+        (Settle(lambda _: is_out_of_work()),), conditions=Conditions(is_cut_off=is_out_of_work)
+    )
     world = run(control_plane.without_ties, snapshot, change).world
-    return None if is_enough() else world
+    return None if is_out_of_work() else world
 
 
 def is_too_varied(cluster: ClusterView, scheduler: Scheduler) -> bool:
-    """Return whether one attempt for each size of waiting pod is too much for `after_waiting`."""
+    """Return whether the Pending pods have so many sizes that `after_waiting` would give up.
+
+    Each distinct set of requests needs at least one scheduling attempt of its own.
+    """
     # Twice its limit, because an earlier simulation may have left some results in the cache.
-    limit = 2 * _SHARE_OF_WAITING * MAX_EXTRA_WORK
+    work_limit = 2 * _WORK_SHARE_FOR_WAITING * MAX_EXTRA_WORK
     work_per_attempt = Units.NODE_FILTERED * len(cluster.nodes)
-    most = limit // max(work_per_attempt, 1)
+    max_attempts = work_limit // max(work_per_attempt, 1)
     waiting = (pod for pod in cluster.waiting.values() if not pod.terminating)
-    sizes = {frozenset(pod.spec_requests.items()): pod for pod in waiting}
-    if len(sizes) <= most or Ability.FILTER_NODE not in scheduler.abilities:
+    pod_by_size = {frozenset(pod.spec_requests.items()): pod for pod in waiting}
+    if len(pod_by_size) <= max_attempts or Ability.FILTER_NODE not in scheduler.abilities:
         return False
-    tried = (pod for pod in sizes.values() if scheduler.hold_verdict(pod, cluster) is None)
-    rules = filter(None, (scheduler.rules_if_tried(pod, cluster) for pod in tried))
-    on_all_nodes = (each for each in rules if each.narrowed_to is None)
-    beyond_limit = islice(on_all_nodes, most, None)
+    # Only a pod that the scheduler checks against all nodes costs a full attempt.
+    tried = (pod for pod in pod_by_size.values() if scheduler.hold_verdict(pod, cluster) is None)
+    rules_of_pods = filter(None, (scheduler.rules_if_tried(pod, cluster) for pod in tried))
+    on_all_nodes = (rules for rules in rules_of_pods if rules.narrowed_to is None)
+    beyond_limit = islice(on_all_nodes, max_attempts, None)
     return any(beyond_limit)
 
 
-def _first_pod_is_ready(world: World, owner: Owner) -> Callable[[World], bool]:
-    seen = len(world.events)
+def _until_pod_is_ready(world: World, owner: Owner) -> Callable[[World], bool]:
+    """Return a function that tells whether a pod of `owner` has become Ready since this call."""
+    first_new_event = len(world.events)
 
     def check(world: World) -> bool:
         stop_if_out_of_work()
-        return any(e.code == "ready" and e.workload == owner for e in world.events[seen:])
+        new_events = world.events[first_new_event:]
+        return any(event.code == "ready" and event.workload == owner for event in new_events)
 
     return check
 
 
 class CertainCompletion:
-    """Watches a rollout for the moment from which it can only complete, and moves no other pod.
+    """Detects when a rollout is certain to complete, so that its simulation can end early.
 
     That moment has come if nothing else happens in the cluster, no pod waits for the room that the
-    rollout frees, and the controller is sure of its own pods.
+    rollout frees, and the controller can show that the rest of its pods will be replaced.
     """
 
     def __init__(self, owner: Owner) -> None:
@@ -396,7 +467,7 @@ class CertainCompletion:
         self.reached = False
 
     def check(self, world: World) -> bool:
-        """Return whether that moment has come. Call it whenever the controllers are idle."""
+        """Return whether the rollout is certain to complete. Call it when controllers are idle."""
         stop_if_out_of_work()
         self._steps += 1
         # The proof looks at every node, so it is tried at ever longer intervals.
@@ -406,13 +477,14 @@ class CertainCompletion:
         return self.reached
 
     def _is_undisturbed(self, world: World) -> bool:
-        """Return whether only this workload has anything planned, and no pod waits."""
-        owned = set(world.store.pods.keys_of(self._owner))
+        """Return whether all planned events are the workload's, and nothing else can stop it."""
+        own_pods = set(world.store.pods.keys_of(self._owner))
+        subjects = world.event_queue.subjects
         quotas = world.snapshot.all(ResourceQuota).values()
         return (
             self._owner in world.store.workloads
             and not world.not_checked
             and not world.cache.waiting
-            and all(each == self._owner or each in owned for each in world.event_queue.subjects)
+            and all(subject == self._owner or subject in own_pods for subject in subjects)
             and not any(quota.namespace == self._owner.namespace for quota in quotas)
         )

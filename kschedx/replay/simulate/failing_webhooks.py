@@ -1,4 +1,10 @@
-"""FailingWebhooks: a webhook that does not answer refuses every new pod that it is asked about."""
+"""Predicts whether an admission webhook that is down will refuse a new pod.
+
+A webhook with `failurePolicy: Fail` that does not answer blocks every pod that it is called for. So
+if one controller reports "failed calling webhook", the rollout of another workload may get stuck
+too. This module applies such reports to other pods, unless the cluster shows that the webhook has
+worked since. Timestamps are compared as strings, and an empty one is unknown.
+"""
 
 from collections.abc import Iterable, Iterator
 from functools import cache
@@ -21,6 +27,8 @@ from kschedx.replay.engine.causes.simulation import Unknown
 
 
 class _FailedCall(Record):
+    """A controller's report that a call to a webhook has failed in one namespace."""
+
     refusal: CreationRefusal
     namespace: str
     at: str
@@ -33,64 +41,92 @@ class FailingWebhooks:
     def __init__(
         self, reported: Iterable[tuple[Workload, CreationRefusal]], snapshot: Snapshot
     ) -> None:
-        """`reported` has the workloads whose controllers report a failed call."""
+        """`reported` has each workload whose controller reports a failed call, and the refusal."""
         self._snapshot = snapshot
         calls = (
             _FailedCall(
-                replace(refusal, reporter=str(_workload_of(item))),
-                item.namespace,
-                time_of_last_failure(snapshot, item),
+                replace(refusal, reporter=str(_top_workload_of(workload))),
+                workload.namespace,
+                time_of_last_failure(snapshot, workload),
             )
-            for item, refusal in reported
+            for workload, refusal in reported
         )
-        latest = {(c.refusal.name, c.namespace): c for c in sorted(calls, key=lambda c: c.at)}
+        oldest_first = sorted(calls, key=lambda call: call.at)
+        latest = {(call.refusal.name, call.namespace): call for call in oldest_first}
         self._calls = list(latest.values())
+        """The latest failed call for each webhook and namespace."""
         self._without_endpoint = webhooks_without_endpoint(snapshot)
-        self._last_answer = cache(self._find_last_answer)
+        self._time_of_last_answer = cache(self._find_time_of_last_answer)
 
     def refusals(self, pod: Pod, now: Snapshot) -> Iterator[CreationRefusal]:
-        """Yield at most one refusal of a new pod. `now` is the cluster with a change or a fix."""
-        found = [*filter(None, (self._refusal(call, pod, now) for call in self._calls))]
-        if found:
-            yield max(found, key=lambda refusal: refusal.is_certain)
+        """Yield at most one refusal of a new pod, a certain one if possible.
+
+        `now` is the cluster in which the pod is created, which a change or a fix may have edited.
+        """
+        reported = list(filter(None, (self._apply_report(call, pod, now) for call in self._calls)))
+        if reported:
+            yield max(reported, key=lambda refusal: refusal.is_certain)
             return
-        # No controller has tried yet, and the webhook's own pod may be about to start.
-        for webhook in webhooks_without_endpoint(now) if self._without_endpoint else ():
+        if not self._without_endpoint:
+            return
+        # A webhook has no Ready pod, but no report applies. The refusal is not certain, because the
+        # webhook's own pod may be about to start.
+        for webhook in webhooks_without_endpoint(now):
             if is_asked(webhook, pod, now) is not False:
                 message = Unknown.WEBHOOK_NOT_READY.of(webhook.name, webhook.service)
                 yield CreationRefusal(WEBHOOK_FAILS, message, name=webhook.name, is_certain=False)
                 return
 
-    def _refusal(self, call: _FailedCall, pod: Pod, now: Snapshot) -> CreationRefusal | None:
+    def _apply_report(self, call: _FailedCall, pod: Pod, now: Snapshot) -> CreationRefusal | None:
+        """Return the refusal that a reported failure predicts for `pod`; None if there is none."""
         refusal = call.refusal
         report = call.refusal.report
         if report is None or not lasts(report, call.namespace, now):
             return None
-        if named := [webhook for _, webhook in webhooks_named(refusal.name, now)]:
-            asked = {is_asked(webhook, pod, now) for webhook in named if webhook.fails_closed}
-            if asked <= {False} or "" < call.at < self._last_answer(refusal.name):
+        if webhooks := [webhook for _, webhook in webhooks_named(refusal.name, now)]:
+            # `is_asked` is True, False, or None if it is unknown whether the webhook is called.
+            is_called = {
+                is_asked(webhook, pod, now) for webhook in webhooks if webhook.fails_closed
+            }
+            if is_called <= {False}:
                 return None
+            if call.at and call.at < self._time_of_last_answer(refusal.name):
+                return None  # the webhook has admitted a pod since the failure
             # The report does not say which of several configurations it is about.
             configurations = {item.name for item, _ in webhooks_named(refusal.name, now)}
-            return replace(refusal, is_certain=True in asked and len(configurations) == 1)
-        is_unread = not all(map(self._snapshot.read, CONFIGURATIONS))
-        if pod.namespace != call.namespace and not is_unread:
+            return replace(refusal, is_certain=True in is_called and len(configurations) == 1)
+
+        # Without the webhook's configuration, it is unknown which pods it is called for.
+        configurations_were_read = all(map(self._snapshot.read, CONFIGURATIONS))
+        if pod.namespace != call.namespace and configurations_were_read:
             return None
-        newest = _newest(pods_in_namespace(self._snapshot, pod.namespace))
-        return None if "" < call.at < newest else replace(refusal, is_certain=False)
+        last_creation = _latest_creation_time(pods_in_namespace(self._snapshot, pod.namespace))
+        if call.at and call.at < last_creation:
+            return None  # the pod's namespace has got a new pod since the failure
+        return replace(refusal, is_certain=False)
 
-    def _find_last_answer(self, name: str) -> str:
-        """Return when the newest pod was created that a webhook must have admitted."""
+    def _find_time_of_last_answer(self, webhook_name: str) -> str:
+        """Return the creation time of the newest pod that the webhook must have admitted.
+
+        Return "" if no such pod is newer than the earliest failed call.
+        """
         snapshot = self._snapshot
-        named = [webhook for _, webhook in webhooks_named(name, snapshot)]
-        since = min(call.at for call in self._calls)
-        pods = (pod for pod in snapshot.all(Pod).values() if _newest([pod]) > since)
-        return _newest(pod for pod in pods if any(is_asked(each, pod, snapshot) for each in named))
+        webhooks = [webhook for _, webhook in webhooks_named(webhook_name, snapshot)]
+        earliest_failure = min(call.at for call in self._calls)
+        admitted_pods = []
+        for pod in snapshot.all(Pod).values():
+            is_newer = (pod.metadata.creation_timestamp or "") > earliest_failure
+            if is_newer and any(is_asked(webhook, pod, snapshot) for webhook in webhooks):
+                admitted_pods.append(pod)
+        return _latest_creation_time(admitted_pods)
 
 
-def _workload_of(item: Workload) -> Owner:
-    return (item.holds_one_revision and owner_of(item.metadata)) or Owner.of(item)
+def _top_workload_of(workload: Workload) -> Owner:
+    """Return the Deployment of a ReplicaSet, and otherwise the workload itself."""
+    if workload.holds_one_revision and (parent := owner_of(workload.metadata)):
+        return parent
+    return Owner.of(workload)
 
 
-def _newest(pods: Iterable[Pod]) -> str:
+def _latest_creation_time(pods: Iterable[Pod]) -> str:
     return max((pod.metadata.creation_timestamp or "" for pod in pods), default="")

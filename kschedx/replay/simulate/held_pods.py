@@ -1,4 +1,9 @@
-"""Pods that the scheduler does not try, and whether a simulation knows their fate."""
+"""Tells whether a pod that the scheduler does not try is known to stay Pending.
+
+A pod is held if it never enters the scheduling queue, for example because of a scheduling gate.
+Usually a simulation can say that such a pod stays Pending. But if the pod belongs to a scheduler
+that kschedx does not model, or waits for objects that were not read, its fate is unknown.
+"""
 
 from kschedx.model.api.optional import RESOURCE_CLAIM_TEMPLATE
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -16,7 +21,10 @@ def why_held_is_unknown(live: LivePod, held: PluginResult, snapshot: Snapshot) -
     """
     cause = held.causes[0]
     namespace = live.pod.namespace
-    read = snapshot.read(RESOURCE_CLAIM_TEMPLATE.if_loaded, namespace)
-    if isinstance(cause, DEVICE_CLAIM_PENDING.if_loaded) and not read:
+    # `if_loaded` gives a class without importing its module, which keeps the start fast.
+    templates_were_read = snapshot.read(RESOURCE_CLAIM_TEMPLATE.if_loaded, namespace)
+    if isinstance(cause, DEVICE_CLAIM_PENDING.if_loaded) and not templates_were_read:
+        # The pod waits for a ResourceClaim, which a template that was not read may provide.
         return SnapshotLacks("ResourceClaimTemplate", namespace=namespace).sentence()
+    # If no plugin holds the pod, its `schedulerName` is that of another scheduler.
     return "" if held.plugin else cause.sentence()

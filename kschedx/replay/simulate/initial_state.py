@@ -1,4 +1,10 @@
-"""InitialState: the cluster at second 0, which all simulations of one snapshot share."""
+"""The state in which a simulation starts: a snapshot's pods, workloads and nodes, indexed.
+
+Building these indexes is slow in a large cluster, and one answer takes many simulations. So all
+simulations of a snapshot share one `InitialState`, and `updated_to` derives the state of a slightly
+edited snapshot from it, as when a fix is tested. A `LivePod` is a pod with its state in the
+simulation, and a pod's key is its "namespace/name".
+"""
 
 from __future__ import annotations
 
@@ -43,6 +49,7 @@ from kschedx.replay.simulate.unready_pods import UnreadyPods
 from kschedx.replay.simulate.webhook_endpoints import ServedWebhook, served_webhooks
 
 SIMULATED_UID_PREFIX: Final = "simulated-"
+"""The prefix of the UIDs that a simulation invents. A serial number follows it."""
 
 
 class InitialState(Record, dict=True):
@@ -51,6 +58,7 @@ class InitialState(Record, dict=True):
     snapshot: Snapshot
     cluster: ClusterView
     calendar: Calendar
+    """Converts between timestamps and seconds since the start of the simulation."""
     store: ObjectStore
     """The pods and workloads at the start. Each simulation changes its own copy."""
     dead_nodes: frozenset[str]
@@ -64,27 +72,28 @@ class InitialState(Record, dict=True):
     """A cache of facts about unchanged pods, which the states from `updated_to` share."""
 
     def has_on_node(self, live: LivePod) -> bool:
-        """Return whether this very pod had a node at the start."""
+        """Return whether the pod is from the snapshot (see `has`), and had a node there."""
         return self.has(live) and bool(self.store.pods[live.key].node)
 
     def has(self, live: LivePod) -> bool:
         """Return whether the pod is from the snapshot, and not a later one with the same name."""
-        first = self.store.pods.get(live.key)
-        return first is live or (first is not None and first.uid == live.uid)
+        original = self.store.pods.get(live.key)
+        return original is live or (original is not None and original.uid == live.uid)
 
     @cached_property
     def count_active(self) -> Callable[[Owner], int]:
+        """A cached function that counts an owner's pods that are neither finished nor deleted."""
         store = self.store
         return cache(lambda owner: len(store.active_pods_of(owner)))
 
     @cached_property
     def admitted(self) -> dict[tuple[str, str], tuple[object, Pod]]:
-        """A cache of each controller's last new pod after admission, and what it was made from."""
+        """The cache of `SimulatedAdmission.admit_replica`, by namespace and controller name."""
         return {}
 
     @cached_property
     def hopeless(self) -> dict[str, bool]:
-        """A cache of whether no node that an autoscaler could add takes a Pending pod."""
+        """A cache by pod key: True if no node that an autoscaler could add would take the pod."""
         return {}
 
     @cached_property
@@ -99,6 +108,7 @@ class InitialState(Record, dict=True):
 
     @cached_property
     def unready(self) -> UnreadyPods:
+        """The pods that have a node but are not Ready, sorted by whether they may recover."""
         return UnreadyPods(
             self.starting_or_stopping, self.store, self.cluster, lambda: self.attached
         )
@@ -106,21 +116,28 @@ class InitialState(Record, dict=True):
     @cached_property
     def evicted_by_taints(self) -> tuple[LivePod, ...]:
         """The pods that do not tolerate a NoExecute taint of their node, or only for a while."""
-        found = []
-        for node, names in self.cluster.group_alike_nodes():
+        keys = []
+        for node, alike_names in self.cluster.group_alike_nodes():
             taints = [taint for taint in node.node.spec.taints if taint.effect == NO_EXECUTE]
-            pods = (view for name in names for view in self.cluster.nodes[name].pods)
-            for view in pods if taints else ():
-                lasting = [t for t in view.pod.spec.tolerations if t.toleration_seconds is None]
-                if not view.terminating and untolerated_taints(taints, lasting):
-                    found.append(view.key)
-        return tuple(self.store.pods[key] for key in sorted(found))
+            if not taints:
+                continue
+            views = (view for name in alike_names for view in self.cluster.nodes[name].pods)
+            for view in views:
+                lasting_tolerations = [
+                    toleration
+                    for toleration in view.pod.spec.tolerations
+                    if toleration.toleration_seconds is None
+                ]
+                if not view.terminating and untolerated_taints(taints, lasting_tolerations):
+                    keys.append(view.key)
+        return tuple(self.store.pods[key] for key in sorted(keys))
 
     def why_dead(self, name: str) -> str:
         """Return a clause on why one of the `dead_nodes` starts and stops no pod."""
         node = self.cluster.nodes.get(name)
-        why = node and why_not_ready(node.node)
-        return (CannotStart.NODE_REPORTS if why else CannotStart.NODE_IS_SILENT).of(name, why)
+        reported_reason = node and why_not_ready(node.node)
+        cause = CannotStart.NODE_REPORTS if reported_reason else CannotStart.NODE_IS_SILENT
+        return cause.of(name, reported_reason)
 
     @cached_property
     def attached(self) -> Mapping[str, Attached]:
@@ -136,8 +153,8 @@ class InitialState(Record, dict=True):
         return BudgetIndex(self.snapshot.all(PodDisruptionBudget))
 
     @cached_property
-    def _covered(self) -> LazyDict[str, Mapping[str, Sequence[str]]]:
-        """The keys of the pods of each budget, by namespace."""
+    def _covered_by_namespace(self) -> LazyDict[str, Mapping[str, Sequence[str]]]:
+        """The keys of the pods that each disruption budget covers, by namespace and budget key."""
         budgets = self.budgets
         snapshot = self.snapshot
         return LazyDict(lambda name: budgets.covered(snapshot.in_namespace(Pod, name).values()))
@@ -147,10 +164,11 @@ class InitialState(Record, dict=True):
         """The webhooks that had a Ready pod when the cluster was read, and still apply."""
         required = required_webhooks(self.snapshot)
         served = served_webhooks(self.snapshot.as_read or self.snapshot) if required else ()
-        return tuple(each for each in served if each.webhook in required)
+        return tuple(candidate for candidate in served if candidate.webhook in required)
 
     def covered_keys(self, budget: str) -> Sequence[str]:
-        return self._covered[budget.partition("/")[0]].get(budget, ())
+        """Return the keys of the pods that the disruption budget "namespace/name" covers."""
+        return self._covered_by_namespace[budget.partition("/")[0]].get(budget, ())
 
     def covered_pods(self, budget: str) -> list[LivePod]:
         return self.store.pods.with_keys(self.covered_keys(budget))
@@ -161,9 +179,9 @@ class InitialState(Record, dict=True):
         snapshot = cluster.snapshot
         pods = snapshot.all(Pod)
         calendar = Calendar.of(snapshot)
-        dead = _dead_nodes({*cluster.nodes, *_hosts(pods)}, cluster)
-        store = _store_of(PodTable(SnapshotPods(cluster, calendar, dead)), snapshot)
-        return cls(snapshot, cluster, calendar, store, dead, _last_serial(pods.values()))
+        dead_nodes = _dead_nodes({*cluster.nodes, *_node_names_of(pods)}, cluster)
+        store = _build_store(PodTable(SnapshotPods(cluster, calendar, dead_nodes)), snapshot)
+        return cls(snapshot, cluster, calendar, store, dead_nodes, _last_serial(pods.values()))
 
     def updated_to(self, snapshot: Snapshot) -> InitialState:
         """Return the initial state of a similar snapshot, such as one with a fix applied.
@@ -171,113 +189,131 @@ class InitialState(Record, dict=True):
         Unchanged pods and nodes are reused, so the decisions that were cached for them stay usable.
         """
         before = self.snapshot
-        keys = before.changed_keys(Pod, snapshot)
+        changed_keys = before.changed_keys(Pod, snapshot)  # also those of deleted pods
         cluster = self.cluster.updated_to(snapshot)
-        changed = {key: pod for key in keys if (pod := snapshot.get(Pod, key)) is not None}
-        nodes = before.changed_keys(Node, snapshot)
-        dead = _dead_nodes({*self.dead_nodes, *nodes, *_hosts(changed)}, cluster)
-        # The clock does not go back if a fix deletes the newest pod.
-        times = () if snapshot.taken_at else timestamps_of(changed.values())
-        is_later = any((self.calendar.seconds(time) or 0) > 0 for time in times)
+        new_pods = {key: pod for key in changed_keys if (pod := snapshot.get(Pod, key)) is not None}
+        changed_nodes = before.changed_keys(Node, snapshot)
+        dead_nodes = _dead_nodes(
+            {*self.dead_nodes, *changed_nodes, *_node_names_of(new_pods)}, cluster
+        )
+        # Without `taken_at`, second 0 is the newest timestamp of any pod. A newer pod moves it
+        # forward, but the clock does not go back if a fix deletes the newest pod.
+        timestamps = () if snapshot.taken_at else timestamps_of(new_pods.values())
+        starts_later = any((self.calendar.seconds(timestamp) or 0) > 0 for timestamp in timestamps)
         if (
-            dead != self.dead_nodes
+            dead_nodes != self.dead_nodes
             or labelled_owners(before) != labelled_owners(snapshot)
             or before.taken_at != snapshot.taken_at
-            or is_later
+            or starts_later
         ):
-            return InitialState.of(cluster)  # the LivePods of unchanged pods may differ too
+            # These affect the LivePods of unchanged pods too, so nothing can be reused.
+            return InitialState.of(cluster)
+
         table = self.store.pods.copy()
-        source = SnapshotPods(cluster, self.calendar, dead)
-        for key in keys:
-            if key in changed:
+        source = SnapshotPods(cluster, self.calendar, dead_nodes)
+        for key in changed_keys:
+            if key in new_pods:
                 table.put(source.live[key])
             else:
                 table.remove(key)
-        touched = [*changed.values(), *filter(None, map(before.all(Pod).get, keys))]
-        store = self._updated_store(table, snapshot, touched) or _store_of(table, snapshot)
-        serial = max(self.last_serial, _last_serial(changed.values()))
-        new = replace(self, snapshot=snapshot, cluster=cluster, store=store, last_serial=serial)
-        self._share_indexes(new, touched)
-        return new
+        old_pods = filter(None, map(before.all(Pod).get, changed_keys))
+        changed_pods = [*new_pods.values(), *old_pods]
+        store = self._updated_store(table, snapshot, changed_pods) or _build_store(table, snapshot)
+        serial = max(self.last_serial, _last_serial(new_pods.values()))
+        state = replace(self, snapshot=snapshot, cluster=cluster, store=store, last_serial=serial)
+        self._share_indexes(state, changed_pods)
+        return state
 
     def _updated_store(
-        self, table: PodTable, snapshot: Snapshot, touched: Sequence[Pod]
+        self, table: PodTable, snapshot: Snapshot, changed_pods: Sequence[Pod]
     ) -> ObjectStore | None:
-        """Return the store with the changed workloads; None if any is new, gone or another's."""
+        """Return a copy of the store with the pods in `table` and the workloads of `snapshot`.
+
+        Return None if the store must be built anew, because a workload was added or removed, or
+        who owns what may have changed.
+        """
         before = self.snapshot
         store = self.store.copy()
         store.pods = table
-        namespaces = {pod.namespace for pod in touched}
-        for kind in (*WORKLOADS, *(each.type for each in OPERATED)):
+        namespaces = {pod.namespace for pod in changed_pods}
+        for kind in (*WORKLOADS, *(operated.type for operated in OPERATED)):
             for key in before.changed_keys(kind, snapshot):
                 old = before.get(kind, key)
                 new = snapshot.get(kind, key)
-                if old is None or new is None or _links(old) != _links(new):
+                if old is None or new is None or _ownership_fields(old) != _ownership_fields(new):
                     return None
                 if isinstance(new, Workload) and store.workloads.get(Owner.of(new)) is old:
                     store.put_workload(new)
                 namespaces.add(new.namespace)
+        # An operator's workload is derived from its pods, so derive it anew in these namespaces.
         for namespace in sorted(namespaces):
-            was = named_pods(before, before.in_namespace(Pod, namespace).values())
-            now = named_pods(snapshot, snapshot.in_namespace(Pod, namespace).values())
-            if list(map(_links, was)) != list(map(_links, now)):
+            old_derived = named_pods(before, before.in_namespace(Pod, namespace).values())
+            new_derived = named_pods(snapshot, snapshot.in_namespace(Pod, namespace).values())
+            if list(map(_ownership_fields, old_derived)) != list(
+                map(_ownership_fields, new_derived)
+            ):
                 return None
-            for named in now:
-                store.put_workload(named)
+            for workload in new_derived:
+                store.put_workload(workload)
         return store
 
-    def _share_indexes(self, new: InitialState, changed: Sequence[Pod]) -> None:
-        """Give `new` the indexes that neither its `changed` pods nor its other objects affect."""
+    def _share_indexes(self, new: InitialState, changed_pods: Sequence[Pod]) -> None:
+        """Give `new` those cached indexes of this state that the changes do not affect."""
 
-        def has_same(*kinds: type[Object]) -> bool:
+        def are_unchanged(*kinds: type[Object]) -> bool:
             return not any(self.snapshot.changed_keys(kind, new.snapshot) for kind in kinds)
 
-        if has_same(PodDisruptionBudget):
+        # Writing to `__dict__` fills a cached property.
+        if are_unchanged(PodDisruptionBudget):
             new.__dict__["budgets"] = self.budgets
-            if not any(map(self.budgets.of, changed)):
-                new.__dict__["_covered"] = self._covered
-        users = (pod for pod in changed if holds_volumes(pod))
-        has_claims = any(claim_name(pod, volume) for pod in users for volume in pod.spec.volumes)
-        if has_same(*ATTACHMENT_KINDS) and not has_claims:
+            if not any(map(self.budgets.of, changed_pods)):
+                new.__dict__["_covered_by_namespace"] = self._covered_by_namespace
+        holders = (pod for pod in changed_pods if holds_volumes(pod))
+        has_claims = any(claim_name(pod, volume) for pod in holders for volume in pod.spec.volumes)
+        if are_unchanged(*ATTACHMENT_KINDS) and not has_claims:
             new.__dict__["attached"] = self.attached
-        if has_same(Event, Lease):
+        if are_unchanged(Event, Lease):
             new.cluster.calendar = self.cluster.calendar
 
 
-def _links(item: Object) -> object:
-    """Return what decides an object's place among the owners of pods."""
+def _ownership_fields(item: Object) -> object:
+    """Return the fields of an object that decide what it owns and what owns it."""
     members = item.members if isinstance(item, Workload) else ()
     return item.name, item.metadata.owner_references, item.metadata.labels, members
 
 
-def _store_of(table: PodTable, snapshot: Snapshot) -> ObjectStore:
-    """Return a store with these pods and the snapshot's workloads."""
+def _build_store(table: PodTable, snapshot: Snapshot) -> ObjectStore:
+    """Return a store with the pods in `table`, and the workloads that own them in `snapshot`."""
     store = ObjectStore(table)
     labelled = labelled_owners(snapshot)
     for kind in WORKLOADS:
-        for item in snapshot.all(kind).values():
-            if not labelled or labelled_owner(item, snapshot) is None:
-                store.put_workload(item)
+        for workload in snapshot.all(kind).values():
+            # Leave out the parts of a larger workload, such as a LeaderWorkerSet's StatefulSets.
+            if not labelled or labelled_owner(workload, snapshot) is None:
+                store.put_workload(workload)
+    # The pods that an operator manages get a workload that is derived from them.
     owners = (
         owner for owner in table.owners() if owner in labelled or may_own_named_pods(owner.kind)
     )
     pods = [snapshot.all(Pod)[key] for owner in owners for key in table.keys_of(owner)]
-    for named in named_pods(snapshot, pods):
-        store.put_workload(named)
+    for derived in named_pods(snapshot, pods):
+        store.put_workload(derived)
     return store
 
 
 def _last_serial(pods: Iterable[Pod]) -> int:
+    """Return the highest serial number in the simulated UIDs of these pods; 0 if there is none."""
     uids = [uid for pod in pods if (uid := pod.metadata.uid).startswith(SIMULATED_UID_PREFIX)]
     return max(
         (parse_integer(uid.removeprefix(SIMULATED_UID_PREFIX)) or 0 for uid in uids), default=0
     )
 
 
-def _hosts(pods: Mapping[str, Pod]) -> set[str]:
+def _node_names_of(pods: Mapping[str, Pod]) -> set[str]:
     return {pod.spec.node_name for pod in pods.values()} - {""}
 
 
 def _dead_nodes(names: set[str], cluster: ClusterView) -> frozenset[str]:
+    """Return those of the named nodes that do not exist, or whose kubelet does not work."""
     nodes = cluster.nodes
     return frozenset(name for name in names if name not in nodes or is_dead(nodes[name].node))

@@ -1,5 +1,10 @@
 """The simulated kubelet, which admits, starts and stops the pods that are bound to its node.
 
+A pod that gets a node may still not run: the kubelet can reject it, or it can lack a ConfigMap, a
+network or a volume. The functions here decide that, and plan the events in which a pod becomes
+Ready, stops and is removed. `World` is the state of the simulated cluster, and a `LivePod` is one
+of its pods.
+
 Upstream: pkg/kubelet/lifecycle/predicate.go (v1.35.4), generalFilter.
 Differences: no node pressure, no device and topology managers, no preemption for critical pods.
 """
@@ -25,7 +30,7 @@ from kschedx.replay.simulate.unready_pods import Recovery
 from kschedx.replay.simulate.world import World
 
 MAX_FREED_SLOTS: Final = 32
-"""Maximum number of entries in `World.freed`."""
+"""Maximum number of stopped pods for which `World.freed` keeps the state of the cluster."""
 
 
 def admission_failure(live: LivePod, node: NodeView) -> tuple[str, str] | None:
@@ -33,23 +38,25 @@ def admission_failure(live: LivePod, node: NodeView) -> tuple[str, str] | None:
 
     `node` must already contain the pod.
     """
-    others = node.without((live.view,))
+    node_without_pod = node.without((live.view,))
     for name, wanted in sorted(live.view.requests.items()):
-        capacity = others.allocatable.get(name, 0)
-        used = others.requested.get(name, 0)
-        is_checked = name in others.allocatable or "/" not in name
+        capacity = node_without_pod.allocatable.get(name, 0)
+        used = node_without_pod.requested.get(name, 0)
+        # The kubelet ignores an extended resource ("vendor/name") that the node does not list.
+        is_checked = name in node_without_pod.allocatable or "/" not in name
         if wanted > 0 and is_checked and wanted > capacity - used:
             need, in_use, total = format_amounts(name, wanted, used, capacity)
             return f"OutOf{name}", KubeletRejects.RESOURCE.of(need, name, in_use, total)
-    if len(others.pods) + 1 > others.allocatable.get("pods", 0):
-        return "OutOfpods", KubeletRejects.PODS.of(len(others.pods))
+    if len(node_without_pod.pods) + 1 > node_without_pod.allocatable.get("pods", 0):
+        return "OutOfpods", KubeletRejects.PODS.of(len(node_without_pod.pods))
     if not RequiredNodeAffinity.of(live.pod).matches(node):
         return "NodeAffinity", KubeletRejects.NODE_AFFINITY.of()
-    # Not others.host_ports: the scheduler's set forgets a port that one of two holders gives up.
+    # Look at each pod, and not at the node's `host_ports`. Like the scheduler's own set, that one
+    # forgets a port as soon as one of two pods that use it has left.
     if any(
         ports_overlap(wanted, taken)
         for wanted in live.view.host_ports
-        for pod in others.pods
+        for pod in node_without_pod.pods
         for taken in pod.host_ports
     ):
         return "NodePorts", KubeletRejects.HOST_PORT.of()
@@ -60,9 +67,9 @@ def admission_failure(live: LivePod, node: NodeView) -> tuple[str, str] | None:
 
 def admit(world: World, live: LivePod) -> None:
     """Run kubelet admission for a pod that was just bound, and start or reject the pod."""
-    refused = admission_failure(live, world.cluster.nodes[live.node])
-    if refused is not None:
-        _reject(world, live, *refused)
+    failure = admission_failure(live, world.cluster.nodes[live.node])
+    if failure is not None:
+        _reject(world, live, *failure)
     else:
         start(world, live)
 
@@ -76,46 +83,58 @@ def _reject(world: World, live: LivePod, reason: str, sentence: str) -> None:
 
 
 def stays_unready(world: World, live: LivePod) -> bool:
-    """Whether a pod of the snapshot is assumed not to become Ready by itself."""
+    """Return whether a pod of the snapshot is assumed not to become Ready by itself."""
     unready = world.initial.unready
-    may_recover = world.recovery is Recovery.FULL and live.key in unready.young
+    has_just_started = live.key in unready.young
+    may_recover = world.recovery is Recovery.FULL and has_just_started
     return live.key in unready.failing and not may_recover
 
 
 def start(world: World, live: LivePod) -> None:
-    """Start the containers, unless its node, a provisioner or a volume in use prevents that."""
-    if _is_stopped(world, live):
+    """Plan the start of a pod's containers, or record what prevents it."""
+    if _record_if_blocked(world, live):
         return
-    missing = world.attachments.attach(live.pod, world.snapshot)
-    if not missing:
+    busy_volumes = world.attachments.attach(live.pod, world.snapshot)
+    if not busy_volumes:
         seconds = world.timing.start_seconds + world.starts.delay_of(live)
         world.event_queue.add(world.now + seconds, STARTED, live.key, live.uid)
         return
-    sentence = missing[0].sentence(live.pod.namespace)
+    sentence = busy_volumes[0].sentence(live.pod.namespace)
     world.record("volume-in-use", live, sentence=sentence)
-    if missing[0].driver:
+    # `driver` is set if it is unknown whether the CSI driver limits the volume to one node.
+    if busy_volumes[0].driver:
         world.not_checked[live.key] = sentence
 
 
 def retry_starts(world: World, need: NeedKind = NeedKind.OBJECT) -> None:
-    """Try again to start the pods that lack this, by default a ConfigMap or a Secret."""
-    lacking = {uid: why for uid, why in world.cannot_start.items() if why.need is need}
+    """Try again to start the pods that lack one kind of thing, by default a ConfigMap or Secret."""
+    old_obstacles = {
+        uid: obstacle for uid, obstacle in world.cannot_start.items() if obstacle.need is need
+    }
     world.starts.drop_settled_doubts(world.snapshot)
-    for live in list(world.store.pods.unsettled()) if lacking else ():
-        if live.active and live.uid in lacking and _obstacle(world, live) != lacking[live.uid]:
+    if not old_obstacles:
+        return
+    for live in list(world.store.pods.unsettled()):
+        if not live.active or live.uid not in old_obstacles:
+            continue
+        if _find_obstacle(world, live) != old_obstacles[live.uid]:
             del world.cannot_start[live.uid]
             start(world, live)
 
 
-def _is_stopped(world: World, live: LivePod) -> bool:
-    if obstacle := _obstacle(world, live):
+def _record_if_blocked(world: World, live: LivePod) -> bool:
+    """Record what keeps the pod from starting, and return whether anything does."""
+    if obstacle := _find_obstacle(world, live):
         world.cannot_start[live.uid] = obstacle
         world.record("cannot-start", live, sentence=obstacle.clause)
     return obstacle is not None
 
 
-def _obstacle(world: World, live: LivePod) -> StartObstacle | None:
-    """Return what keeps the pod from starting in this cluster; None if it starts."""
+def _find_obstacle(world: World, live: LivePod) -> StartObstacle | None:
+    """Return what keeps the pod from starting in this cluster; None if it starts.
+
+    An obstacle that is not certain lets the pod start, and is recorded as a doubt.
+    """
     if world.is_dead(live.node):
         return StartObstacle(world.initial.why_dead(live.node), NeedKind.NODE)
     node = world.cluster.nodes[live.node].node
@@ -123,15 +142,20 @@ def _obstacle(world: World, live: LivePod) -> StartObstacle | None:
         return StartObstacle(CannotStart.NO_NETWORK.of(live.node), NeedKind.NETWORK)
     if obstacle := world.starts.obstacle_of(live, node, world.snapshot):
         return obstacle
-    for kind, failure, why in _failures(world, live):
+    for kind, failure, why in _failing_components(world, live):
         if failure.is_certain:
             return StartObstacle(why, kind)
         world.doubt(live, why)
     return None
 
 
-def _failures(world: World, live: LivePod) -> Iterator[tuple[NeedKind, ActorFailure, str]]:
-    """Yield what the pod needs from actors that fail, each with a clause on that."""
+def _failing_components(
+    world: World, live: LivePod
+) -> Iterator[tuple[NeedKind, ActorFailure, str]]:
+    """Yield the failures of the network plugin and volume provisioners that the pod depends on.
+
+    Each item is (what the pod needs, the failure, a clause for the user).
+    """
     needs_plugin = not (live.pod.spec.host_network or live.node in world.new_nodes)
     if needs_plugin and (failure := world.actors.network_failure(live.node)):
         yield NeedKind.NETWORK, failure, CannotStart.NEEDS_NETWORK.of(live.node, failure.message)
@@ -147,10 +171,11 @@ def _stop(world: World, live: LivePod) -> None:
     world.set_terminal_phase(live, SUCCEEDED)
     if world.store.workload_of(live) in world.watched and len(world.freed) < MAX_FREED_SLOTS:
         world.freed.append((live, world.cluster))
+    # A what-if test may ask for an extra pod to be created at the moment when this one stops.
     arriving = world.arrivals.pop(live.key, None)
     if arriving is None:
         return
-    # It is created before the scheduler tries the waiting pods, or just after.
+    # The extra pod is created either just after the scheduler tries the waiting pods, or before.
     if world.queue.has_work and world.choose(2) == 1:
         world.event_queue.add(world.now, ARRIVES, arriving)
     else:
@@ -160,16 +185,17 @@ def _stop(world: World, live: LivePod) -> None:
 def handle_event(world: World, code: str, key: str, uid: str) -> None:
     """Handle a due kubelet event by starting, stopping or removing the pod."""
     live = world.store.pods.get(key)
-    if live is None or live.uid != uid:
+    if live is None or live.uid != uid:  # the pod is gone, or another one has its name
         return
     if code == ATTACHED and live.active and not live.ready:
         start(world, live)
     elif code == STARTED and live.active and not live.ready:
-        # What the change has deleted meanwhile may have gone before the kubelet needed it.
-        if world.starts.has_changed(world.snapshot) and _is_stopped(world, live):
+        # An object that was deleted while the pod started, such as a ConfigMap, may have been gone
+        # before the kubelet read it.
+        if world.starts.has_changed(world.snapshot) and _record_if_blocked(world, live):
             return
         world.make_ready(live)
-        retry_starts(world, NeedKind.VOLUME)  # the pod may be a provisioner
+        retry_starts(world, NeedKind.VOLUME)  # this pod may be the provisioner that others need
     elif code == STOPPED and not live.terminal:
         _stop(world, live)
     elif code == GONE:

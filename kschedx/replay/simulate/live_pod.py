@@ -1,4 +1,8 @@
-"""LivePod: a pod object as the API server holds it during a simulation."""
+"""A pod together with its state in a simulation, such as since when it is Ready.
+
+A `LivePod` is immutable: when a simulated pod is bound, becomes Ready or is deleted, a new object
+replaces the old one. Times are seconds since the start of the simulation.
+"""
 
 from kschedx.base.record import Record, cached_property
 from kschedx.model.api.numbers import parse_integer
@@ -16,10 +20,13 @@ class LivePod(Record, dict=True):
     """
 
     view: PodView
+    """The Pod object, with the data that scheduling needs, such as its summed requests."""
     owner: Owner | None
+    """The pod's controller, such as its ReplicaSet; None for a bare pod."""
     created: Seconds
     """The pod's creation time in the simulation; 0 or negative for pods of the snapshot."""
     ready_since: Seconds | None = None
+    """The time at which the pod became Ready; None if it is not Ready."""
     stuck: bool = False
     """Whether the pod can neither start nor stop.
 
@@ -32,6 +39,7 @@ class LivePod(Record, dict=True):
 
     @cached_property
     def key(self) -> str:
+        """The pod's "namespace/name"."""
         return self.view.key
 
     @property
@@ -40,6 +48,7 @@ class LivePod(Record, dict=True):
 
     @cached_property
     def node(self) -> str:
+        """The name of the pod's node; empty if it has none."""
         return self.pod.spec.node_name
 
     @cached_property
@@ -53,16 +62,19 @@ class LivePod(Record, dict=True):
 
     @cached_property
     def terminal(self) -> bool:
+        """Whether the pod has finished, in the phase Succeeded or Failed."""
         return self.pod.terminal
 
     @cached_property
     def active(self) -> bool:
         """Whether the pod is neither finished nor being deleted. Upstream: IsPodActive."""
-        # Not the two cached properties: filling them for every pod of a cluster takes longer.
+        # This avoids `self.terminating` and `self.terminal`, whose caches are slow to fill for
+        # every pod of a cluster.
         return not self.view.terminating and not self.view.pod.terminal
 
     @property
     def restarts(self) -> int:
+        """The highest restart count among the pod's containers."""
         return max(
             (status.restart_count for status in self.pod.status.container_statuses), default=0
         )
@@ -78,6 +90,7 @@ class LivePod(Record, dict=True):
 
     @cached_property
     def ordinal(self) -> int | None:
+        """The number in the name of a numbered pod, such as 2 for db-2; None for other pods."""
         return ordinal_of(self.pod)
 
     @cached_property

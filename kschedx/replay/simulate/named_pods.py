@@ -1,13 +1,13 @@
-"""Derives a workload from the pods of each custom resource whose operator runs named pods.
+"""Builds a workload from the pods of an operator's custom resource, so that it can be simulated.
 
-When a simulation starts, these pods become one `NamedPods` workload, which is in no snapshot.
-`OrderedController` in `controllers/ordered.py` replaces them as the operator's row says. `check`
-changes or creates that workload from the custom resources in the manifests
-(`changes/deploy/operated/`).
+Database operators such as Strimzi give their pods fixed names, and replace them one by one in their
+own order. To simulate a rollout or a drain, the pods of each such custom resource are gathered into
+one `NamedPods` workload, which exists only in kschedx. `controllers/ordered.py` then replaces them
+by the operator's rules, which a `PodReplacement` describes.
 """
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Sequence
 from typing import Final
 
 from kschedx.base.record import replace
@@ -44,40 +44,59 @@ def may_own_named_pods(kind: str) -> bool:
 def named_pods(snapshot: Snapshot, pods: Iterable[Pod] | None = None) -> list[NamedPods]:
     """Return one workload for each custom resource with named pods, in O(pods).
 
-    `pods` saves time. It must include all pods whose owner `may_own_named_pods`.
+    Pass `pods` to look at fewer than all pods of the snapshot. It must include all pods whose owner
+    `may_own_named_pods`.
     """
-    found: dict[tuple[str, str, str, str], list[Pod]] = {}
-    plain_sets: set[tuple[str, str]] = set()
-    for pod in snapshot.all(Pod).values() if pods is None else pods:
+    if pods is None:
+        pods = snapshot.all(Pod).values()
+    workloads: list[NamedPods] = []
+    pods_by_resource = _group_by_custom_resource(pods, snapshot)
+    for key in sorted(pods_by_resource):
+        group, kind, name, _namespace = key
+        workload = _derive_workload(Operated(group, kind, name), pods_by_resource[key], snapshot)
+        if workload is not None:
+            workloads.append(workload)
+    # Kinds of two API groups could share a name. Such workloads cannot be told apart.
+    counts = Counter(map(Owner.of, workloads))
+    return [workload for workload in workloads if counts[Owner.of(workload)] == 1]
+
+
+def _group_by_custom_resource(
+    pods: Iterable[Pod], snapshot: Snapshot
+) -> dict[tuple[str, str, str, str], list[Pod]]:
+    """Group operators' long-running pods by (API group, kind, name, namespace) of the resource."""
+    groups: dict[tuple[str, str, str, str], list[Pod]] = {}
+    sets_without_operator: set[tuple[str, str]] = set()
+    for pod in pods:
         owner = pod.metadata.controller
         if owner is None or not may_own_named_pods(owner.kind):
             continue
-        if owner.kind == StatefulSet.kind_name and (pod.namespace, owner.name) in plain_sets:
+        is_in_stateful_set = owner.kind == StatefulSet.kind_name
+        if is_in_stateful_set and (pod.namespace, owner.name) in sets_without_operator:
             continue
-        if pod.terminal and pod.metadata.generate_name and owner.kind != StatefulSet.kind_name:
-            continue  # its successor has another name
-        top = operator_of_pod(pod, snapshot)
-        if top is None and owner.kind == StatefulSet.kind_name:
-            plain_sets.add((pod.namespace, owner.name))
-        elif top is not None and pod.spec.restart_policy in ("", "Always"):
-            top = whole_resource(top, pod)
-            found.setdefault((top.group, top.kind, top.name, pod.namespace), []).append(pod)
-    items = [i for key in sorted(found) for i in _derive(Operated(*key[:3]), found[key], snapshot)]
-    owners = Counter(map(Owner.of, items))  # kinds of two API groups could share a name
-    return [item for item in items if owners[Owner.of(item)] == 1]
+        if pod.terminal and pod.metadata.generate_name and not is_in_stateful_set:
+            continue  # the pod has finished, and its successor has another name
+        resource = operator_of_pod(pod, snapshot)
+        if resource is None and is_in_stateful_set:
+            sets_without_operator.add((pod.namespace, owner.name))
+        elif resource is not None and pod.spec.restart_policy in ("", "Always"):
+            resource = whole_resource(resource, pod)
+            key = resource.group, resource.kind, resource.name, pod.namespace
+            groups.setdefault(key, []).append(pod)
+    return groups
 
 
 def replacement_for(item: NamedPods) -> PodReplacement:
-    """Return the row that says how the workload's operator replaces pods."""
+    """Return the rules by which the workload's operator replaces pods, or the assumed default."""
     return replacement_of(item.group, item.resource_kind) or UNLISTED
 
 
 def basis_of(item: NamedPods) -> Basis:
-    """Return how the way in which the workload's pods are replaced is known."""
-    row = replacement_for(item)
-    if row.is_compared or not item.deletes_pods:
+    """Return how kschedx knows the operator's behaviour: by test, from source, or assumed."""
+    replacement = replacement_for(item)
+    if replacement.is_compared or not item.deletes_pods:
         return Basis.COMPARED
-    return Basis.ASSUMED if row is UNLISTED else Basis.SOURCE
+    return Basis.ASSUMED if replacement is UNLISTED else Basis.SOURCE
 
 
 def has_bad_health(item: Workload, snapshot: Snapshot) -> bool:
@@ -88,32 +107,41 @@ def has_bad_health(item: Workload, snapshot: Snapshot) -> bool:
     return stored is not None and stored.health in dict(replacement_for(item).bad_health)
 
 
-def _derive(top: Operated, pods: Sequence[Pod], snapshot: Snapshot) -> Iterator[NamedPods]:
-    row = replacement_of(top.group, top.kind)
-    if row is None:
-        return
+def _derive_workload(
+    resource: Operated, pods: Sequence[Pod], snapshot: Snapshot
+) -> NamedPods | None:
+    """Return the workload for the pods of one custom resource.
+
+    Return None if this kind of resource has no named pods, or if neither its operator nor its
+    StatefulSets replace the pods after a change.
+    """
+    replacement = replacement_of(resource.group, resource.kind)
+    if replacement is None:
+        return None
     pods = sorted(pods, key=_largest_first)
-    sets = [_stateful_set_of(pod, snapshot) for pod in pods]
-    built_in = all(item is not None and item.replaces_pods for item in sets)
-    if not (row.deletes_pods or built_in):
-        return
-    item = NamedPods(
-        metadata=ObjectMeta(name=top.name, namespace=pods[0].namespace),
-        group=top.group,
-        resource_kind=top.kind,
-        pods=tuple(
-            _named_pod(pod, controller, row) for pod, controller in zip(pods, sets, strict=True)
-        ),
-        deletes_pods=not built_in,
-        container=POD_RULES.get((top.group, top.kind), PodRules()).container,
+    stateful_sets = [_stateful_set_of(pod, snapshot) for pod in pods]
+    rolled_by_stateful_sets = all(
+        stateful_set is not None and stateful_set.replaces_pods for stateful_set in stateful_sets
     )
-    for stateful_set in {
-        controller.name: controller for controller in sets if controller is not None
-    }.values():
+    if not (replacement.deletes_pods or rolled_by_stateful_sets):
+        return None
+    workload = NamedPods(
+        metadata=ObjectMeta(name=resource.name, namespace=pods[0].namespace),
+        group=resource.group,
+        resource_kind=resource.kind,
+        pods=tuple(
+            _named_pod(pod, stateful_set, replacement)
+            for pod, stateful_set in zip(pods, stateful_sets, strict=True)
+        ),
+        deletes_pods=not rolled_by_stateful_sets,
+        container=POD_RULES.get((resource.group, resource.kind), PodRules()).container,
+    )
+    sets_by_name = {item.name: item for item in stateful_sets if item is not None}
+    for stateful_set in sets_by_name.values():
         # A StatefulSet may still lack pods, or have some that it is about to remove.
         if 0 < stateful_set.replicas <= MAX_SET_SIZE and not stateful_set.first_ordinal:
-            item = item.with_set_size(stateful_set.name, stateful_set.replicas)
-    yield item
+            workload = workload.with_set_size(stateful_set.name, stateful_set.replicas)
+    return workload
 
 
 def _largest_first(pod: Pod) -> tuple[int, int, str]:
@@ -128,8 +156,11 @@ def _stateful_set_of(pod: Pod, snapshot: Snapshot) -> StatefulSet | None:
     return snapshot.get(StatefulSet, f"{owner.namespace}/{owner.name}")
 
 
-def _named_pod(pod: Pod, stateful_set: StatefulSet | None, row: PodReplacement) -> NamedPod:
-    controller = next(each for each in pod.metadata.owner_references if each.controller)
+def _named_pod(pod: Pod, stateful_set: StatefulSet | None, replacement: PodReplacement) -> NamedPod:
+    """Return what is needed to recreate the pod. Without a StatefulSet, it is its own template."""
+    controller = next(
+        reference for reference in pod.metadata.owner_references if reference.controller
+    )
     metadata = ObjectMeta(labels=pod.labels, annotations=pod.metadata.annotations)
     template = PodTemplate(metadata=metadata, spec=replace(pod.spec, node_name=""))
     return NamedPod(
@@ -137,5 +168,5 @@ def _named_pod(pod: Pod, stateful_set: StatefulSet | None, row: PodReplacement) 
         controller,
         pod.labels,
         template if stateful_set is None else stateful_set.template,
-        init_containers_follow=row.init_containers_follow,
+        init_containers_follow=replacement.init_containers_follow,
     )

@@ -1,5 +1,9 @@
 """Functions that write, cordon, uncordon, add and remove nodes in a simulation.
 
+Drains, node upgrades and the simulated autoscaler change nodes through these functions. Each one
+updates the `World`, the state of the simulated cluster, and lets the scheduler and the DaemonSet
+controllers react. A change that takes two writes in a real cluster takes two here as well.
+
 Upstream: kubectl pkg/drain/cordon.go (v0.35.4);
 pkg/controller/nodelifecycle/node_lifecycle_controller.go doNoScheduleTaintingPass,
 pkg/controller/podgc/gc_controller.go (v1.35.4).
@@ -32,6 +36,7 @@ def write(world: World, node: Node) -> None:
 
 
 def _notify_node_changed(world: World, event: NodeEvent) -> None:
+    """Requeue the Pending pods that the change may help, and make every DaemonSet sync."""
     world.last_change = world.pods_changed_at = world.now
     world.queue.move(event, world.now)
     for owner in world.store.daemon_sets:
@@ -61,7 +66,7 @@ def _tainted(node: Node, taint: Taint) -> Node:
 
 
 def add(world: World, node: Node, like: Node) -> None:
-    """Add a node to the simulated cluster.
+    """Add a node to the simulated cluster. It is first tainted as not ready, and then opens.
 
     Its static pods, volume drivers and devices are copied from the existing node `like`.
     """
@@ -70,7 +75,10 @@ def add(world: World, node: Node, like: Node) -> None:
 
 
 def add_together(world: World, new: Sequence[tuple[Node, Node]]) -> None:
-    """Add nodes that get their DaemonSet pods first, and then all open at the same moment."""
+    """Add nodes that get their DaemonSet pods first, and then all open at the same moment.
+
+    Each item of `new` is a new node and the existing node that it is like, as in `add`.
+    """
 
     def open_all() -> None:
         for node, _ in new:
@@ -82,13 +90,17 @@ def add_together(world: World, new: Sequence[tuple[Node, Node]]) -> None:
 
 
 def _register(world: World, node: Node, like: Node, taint: Taint) -> None:
+    """Create a new node with a temporary `taint`, and start the static pods that `like` has."""
     world.new_nodes.add(node.name)
     world.set_objects(drivers_objects(node.name, like.name, world.snapshot))
     write(world, _tainted(node, taint))
-    before = world.initial.cluster.nodes.get(like.name)
-    for pod in static_pods(node, before) if before is not None else ():
+    model_node = world.initial.cluster.nodes.get(like.name)
+    if model_node is None:
+        return
+    for pod in static_pods(node, model_node):
         if world.create(pod, owner_of(pod.metadata)):
-            kubelet.admit(world, world.bind(world.store.pods[pod.key], node.name))
+            bound = world.bind(world.store.pods[pod.key], node.name)
+            kubelet.admit(world, bound)
 
 
 def remove(world: World, name: str) -> None:

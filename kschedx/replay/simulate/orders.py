@@ -1,6 +1,6 @@
 """The choices that Kubernetes leaves open in a simulation, and the search through them.
 
-Kubernetes does not define:
+The same rollout can finish on one day and get stuck on another, because Kubernetes does not define:
 
 * whether the scheduler runs between a pod's stop and the creation of its replacement,
 * which of several equally good nodes the scheduler picks,
@@ -12,13 +12,15 @@ Kubernetes does not define:
 * whether a new pod is tried together with the pending pods or after them,
 * how each `Race` ends.
 
-Everything else follows from the rules, so these choices fully describe an order of events.
+Everything else follows from the rules, so these choices fully describe an order of events. At each
+such point, the simulation calls `Choices.choose`. `explore` repeats the simulation with other
+answers, to find out whether the result depends on them.
 """
 
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from enum import Enum, auto
 from itertools import islice
@@ -36,18 +38,20 @@ On 167 recorded rollouts, raising the limit from 8 to 60 found no further outcom
 MAX_SAMPLES: Final = 48
 """Maximum number of further orders that are sampled if a `Race` comes up, since races interact."""
 _MAX_SAMPLED_CHOICES: Final = 2000
-"""The limit for all choices in these orders, so that a large rollout gets fewer."""
+"""Maximum number of choices in all samples together, so that a large rollout gets fewer."""
 MAX_ALTERNATIVES: Final = 100
 """Maximum number of alternative orders derived from one run.
 
 A large rollout has thousands, far more than are ever simulated.
 """
 _MANY_NODES: Final = 150
+"""The number of nodes below which a search gets more than the usual computing budget."""
 _EACH_TIME: Final = 2
+"""The rule by which a `Race` is decided anew each time. See `Choices.decide`."""
 
 
 def seed_of(number: int) -> int:
-    """Return the seed of the sample with this number."""
+    """Return the seed for `Choices.sample` of the sample with this number."""
     return pow(7, 100 + number**2, 2**31 - 1)
 
 
@@ -55,8 +59,8 @@ class Race(Enum):
     """A race that may recur in a simulation. `Choices.decide` decides how it ends.
 
     The races are tried for OpenKruise and LeaderWorkerSet. Each may end the same way throughout a
-    rollout, or differently each time. The sampled orders are always the same. `why` proposes a
-    change of the template only if it works whichever way each race ends.
+    rollout, or differently each time. `kschedx why` proposes a change of the template only if it
+    works whichever way each race ends.
     """
 
     NEW_POD_OVERTAKES = auto()
@@ -108,25 +112,31 @@ class Choices:
     The default applies to every choice that has no preset answer in `fixed`.
     """
     sample: int = 0
-    """If not 0, the state of a Lehmer generator that gives the answers, the same in every run."""
+    """If not 0, choices are pseudo-random, and this is the state of the generator.
+
+    It starts as a seed, so the same value always gives the same order of events.
+    """
     by_chance: bool = False
     """Whether a sample also varies what only matters to preemption: see `chance.py`."""
     lags_once_in: int = 0
-    """How rarely a part of the control plane is late, as on a busy machine; 0 if it never is."""
+    """The scheduler or a controller is late once in this many times; 0 if they never are."""
     made: list[int] = field(default_factory=list)
+    """The index of the option that each choice has taken so far."""
     options: list[int] = field(default_factory=list)
     """The number of options that each choice had."""
     races: dict[Race, int] = field(default_factory=dict)
-    """The races that have come up, with their places in `made`."""
+    """The races that have come up, each with the position in `made` of its rule."""
 
     results: SharedResults = field(default_factory=SharedResults, compare=False)
+    """The scheduler's and autoscaler's decisions, which a similar order of events can reuse."""
 
     def choose(self, options: int) -> int:
         """Pick one of `options` possibilities, record the choice, and return its index."""
-        number = len(self.made)
-        if number < len(self.fixed) and self.fixed[number] < options:
-            choice = self.fixed[number]
+        position = len(self.made)
+        if position < len(self.fixed) and self.fixed[position] < options:
+            choice = self.fixed[position]
         elif self.sample:
+            # A Lehmer generator (MINSTD). The shift scales its 31 bits to the range of options.
             self.sample = self.sample * 48271 % (2**31 - 1)
             choice = self.sample * options >> 31
         else:
@@ -139,14 +149,16 @@ class Choices:
     def decide(self, race: Race, options: int = 2) -> int:
         """Return the index of the option with which a race ends this time.
 
-        The first call chooses the rule: always the first option, always the last, or a choice each
-        time.
+        The first call for a race chooses its rule: always the first option (0), always the last
+        (1), or a new choice each time (2).
         """
         if race not in self.races:
             self.races[race] = len(self.made)
             self.choose(3)
         rule = self.made[self.races[race]]
-        return self.choose(options) if rule == _EACH_TIME else rule * (options - 1)
+        if rule == _EACH_TIME:
+            return self.choose(options)
+        return 0 if rule == 0 else options - 1
 
     def lags(self) -> bool:
         """Return whether the scheduler or a controller is late this time."""
@@ -163,14 +175,26 @@ class Choices:
 
     @property
     def sample_count(self) -> int:
-        """The number of orders to sample after this one, if it is the first and has a race."""
-        is_first = self.races and self.least_favourable and not self.sample
-        return min(MAX_SAMPLES, _MAX_SAMPLED_CHOICES // len(self.made)) if is_first else 0
+        """The number of pseudo-random orders to simulate after this one.
+
+        It is 0 unless this is the first order of a search, and a race has come up in it.
+        """
+        is_first_order = self.least_favourable and not self.sample
+        if not (self.races and is_first_order):
+            return 0
+        return min(MAX_SAMPLES, _MAX_SAMPLED_CHOICES // len(self.made))
 
     def with_other_winners(self) -> list[Choices]:
-        """Return an order for each race of this one, in which it always ends the other way."""
-        open_races = (number for number in self.races.values() if number >= len(self.fixed))
-        return [self._changed(number, int(not self.made[number])) for number in open_races]
+        """Return one order for each race that came up, in which the race always ends the other way.
+
+        Races whose rule was preset in `fixed` are left out.
+        """
+        orders = []
+        for position in self.races.values():
+            if position >= len(self.fixed):
+                other_rule = 1 if self.made[position] == 0 else 0
+                orders.append(self._branch_at(position, other_rule))
+        return orders
 
     def alternatives(self) -> list[Choices]:
         """Return other orders of events that can be simulated next.
@@ -179,19 +203,26 @@ class Choices:
         differ in a race come first, then any samples, and then those that differ at the latest
         choice.
         """
-        races = self.with_other_winners()
-        samples = (Choices(sample=seed_of(n)) for n in range(self.sample_count))
-        changed = (
-            self._changed(number, option)
-            for number in reversed(range(len(self.fixed), len(self.made)))
-            for option in range(self.options[number])
-            if option != self.made[number]
-        )
-        return [*races, *samples, *(c for c in islice(changed, MAX_ALTERNATIVES) if c not in races)]
+        other_winners = self.with_other_winners()
+        samples = [Choices(sample=seed_of(number)) for number in range(self.sample_count)]
+        branches = islice(self._branches(), MAX_ALTERNATIVES)
+        return [
+            *other_winners,
+            *samples,
+            *(order for order in branches if order not in other_winners),
+        ]
 
-    def _changed(self, number: int, option: int) -> Choices:
-        fixed = (*self.made[:number], option)
-        return Choices(fixed, last=self.last, results=self.results.until_choice(number))
+    def _branches(self) -> Iterator[Choices]:
+        """Yield an order for each option that was not taken, from the latest choice backwards."""
+        for position in reversed(range(len(self.fixed), len(self.made))):
+            for option in range(self.options[position]):
+                if option != self.made[position]:
+                    yield self._branch_at(position, option)
+
+    def _branch_at(self, position: int, option: int) -> Choices:
+        """Return the order that repeats this one up to a choice, and takes `option` there."""
+        fixed = (*self.made[:position], option)
+        return Choices(fixed, last=self.last, results=self.results.until_choice(position))
 
 
 class Run(Protocol):
@@ -215,15 +246,18 @@ class Exploration(Record, Generic[R]):
     best: R
     """The first simulation that succeeds, or `worst` if all fail."""
     runs: int
+    """The number of simulations, not counting samples that only repeated an earlier order."""
     complete: bool
     """Whether all possible orders of events were simulated."""
     all_runs: tuple[R, ...] = ()
+    """Every simulation of the search; empty if no search followed the first one."""
 
 
 def share_for(nodes: int) -> float:
-    """Return the multiple of the usual work that the orders of events get in such a cluster.
+    """Return the factor for the computing budget of `explore` in a cluster of this many nodes.
 
-    Among few nodes, the order decides more often, so even a long simulation gets all its runs.
+    In a small cluster, the order of events decides more often, so even a long simulation gets all
+    its runs.
     """
     return max(1, _MANY_NODES / max(nodes, 1))
 
@@ -237,37 +271,43 @@ def explore(
 ) -> Exploration[R]:
     """Simulate different orders of events to find one that fails and one that succeeds.
 
-    The search stops when it has found both. It also stops when no orders are left, after
-    `max_runs`, or after much work, but then reports no failure without a try of the most favourable
-    order. If `order` is "worst" or "best", only the least or the most favourable one is simulated.
-    `runs_after` gets the first run, and may lower `max_runs`.
+    The search stops when it has found both, when no orders are left, after `max_runs`, or when it
+    has used `share` times the usual computing budget. If `order` is "worst" or "best", only the
+    least or the most favourable order is simulated. `runs_after` is called with the first
+    simulation, and may return a lower value for `max_runs`.
     """
-    is_enough = extra_work_limit(share)
+    is_out_of_work = extra_work_limit(share)
     first = Choices(last=order == "best")
     worst = best = simulate(first)
-    if order == "both" and first.options and runs_after is not None:
+    had_choices = bool(first.options)
+    if order == "both" and had_choices and runs_after is not None:
         max_runs = min(max_runs, runs_after(worst))
-    if order != "both" or not first.options or max_runs == 1:
-        return Exploration(worst, best, 1, complete=not first.options)
-    seen = {tuple(first.made)}
-    made_runs = [worst]
+    if order != "both" or not had_choices or max_runs == 1:
+        return Exploration(worst, best, 1, complete=not had_choices)
+
+    seen_orders = {tuple(first.made)}
+    all_runs = [worst]
     queue = deque([Choices(last=True), *first.alternatives()])
-    runs = 1
-    max_runs = max_runs + first.sample_count
+    run_count = 1
+    max_runs += first.sample_count
     while queue and worst.succeeds == best.succeeds:
-        if runs >= max_runs or (is_enough() and (runs > 1 or worst.succeeds)):
-            return Exploration(worst, best, runs, complete=False, all_runs=tuple(made_runs))
+        # Even without budget, a failure is reported only after the most favourable order was tried.
+        if run_count >= max_runs or (is_out_of_work() and (run_count > 1 or worst.succeeds)):
+            return Exploration(worst, best, run_count, complete=False, all_runs=tuple(all_runs))
         choices = queue.popleft()
-        fixed = choices.fixed
-        if fixed and any(made[: len(fixed)] == fixed for made in seen):
+        prefix = choices.fixed
+        if prefix and any(made[: len(prefix)] == prefix for made in seen_orders):
             continue
-        made_runs.append(run := simulate(choices))
-        runs += not choices.sample or tuple(choices.made) not in seen
+        run = simulate(choices)
+        all_runs.append(run)
+        is_new_order = tuple(choices.made) not in seen_orders
+        if is_new_order or not choices.sample:
+            run_count += 1
         if run.succeeds:
             best = best if best.succeeds else run
         elif worst.succeeds:
             worst = run
-        if tuple(choices.made) not in seen:
-            seen.add(tuple(choices.made))
+        if tuple(choices.made) not in seen_orders:
+            seen_orders.add(tuple(choices.made))
             queue.extend(choices.alternatives())
-    return Exploration(worst, best, runs, complete=not queue, all_runs=tuple(made_runs))
+    return Exploration(worst, best, run_count, complete=not queue, all_runs=tuple(all_runs))

@@ -1,4 +1,10 @@
-"""Outcome: how far a workload gets in a simulation, and what that costs others."""
+"""The `Outcome` of a simulation: how far a workload gets, and what that costs other workloads.
+
+An outcome says, for example, "all 3 Pending pods get a node, after 2 pods of another Deployment
+are preempted". Fixes are judged by their outcomes. Kubernetes leaves the order of many events open,
+so several orders are simulated, and `Outcome.worst_of` combines their outcomes. These classes
+appear in JSON reports, apart from `Hidden` fields, and their docstrings in the JSON schemas.
+"""
 
 from __future__ import annotations
 
@@ -17,6 +23,7 @@ class StopCode(enum.StrEnum):
     """What keeps a workload from having all its pods Ready at the wanted revision."""
 
     NO_NODE = "no-node"
+    """A pod stays Pending, because the scheduler gives it no node."""
     REFUSED = "refused"
     """The API server refuses the next pod, as for a quota."""
     CANNOT_START = "cannot-start"
@@ -32,13 +39,13 @@ class StopCode(enum.StrEnum):
 
 
 class Stop(Record):
-    """What stops the rest of a workload's pods."""
+    """What keeps the rest of a workload's pods from becoming Ready at the wanted revision."""
 
     code: StopCode
     pod: str = ""
     """The pod that the workload waits for, as "namespace/name"; empty if there is none."""
     reason: str = ""
-    """What the scheduler, the API server or the kubelet has against it, or the setting."""
+    """Why the scheduler, API server or kubelet rejects the pod, or which setting holds it."""
 
 
 class StuckNeighbour(Record):
@@ -50,10 +57,13 @@ class StuckNeighbour(Record):
     """The number of its Ready pods in the end, of any revision."""
     wanted: int
     is_certain: bool
+    """Whether the rollout is known to get stuck in every simulated order of events."""
 
     @classmethod
     def of(cls, outcome: Outcome) -> StuckNeighbour | None:
-        if (stop := outcome.stop) is None or stop.code in _NO_OBSTACLES:
+        """Return the stuck rollout that an outcome describes; None if nothing obstructs it."""
+        stop = outcome.stop
+        if stop is None or stop.code in _HARMLESS_STOPS:
             return None
         is_certain = not outcome.not_checked
         return cls(outcome.workload, stop, outcome.ready_after, outcome.wanted, is_certain)
@@ -61,11 +71,11 @@ class StuckNeighbour(Record):
     @classmethod
     def across(cls, runs: Sequence[Outcome]) -> Iterator[StuckNeighbour]:
         """Yield the worst end of each rollout that gets stuck in any order of events."""
-        stuck = [each for run in runs for each in run.stuck_neighbours]
-        for workload in sorted({each.workload for each in stuck}):
-            ends = [each for each in stuck if each.workload == workload]
-            is_certain = sum(each.is_certain for each in ends) == len(runs)
-            yield replace(min(ends, key=lambda each: each.ready), is_certain=is_certain)
+        stuck = [neighbour for run in runs for neighbour in run.stuck_neighbours]
+        for workload in sorted({neighbour.workload for neighbour in stuck}):
+            ends = [neighbour for neighbour in stuck if neighbour.workload == workload]
+            is_certain = sum(end.is_certain for end in ends) == len(runs)
+            yield replace(min(ends, key=lambda end: end.ready), is_certain=is_certain)
 
 
 class PoolGrowth(Record):
@@ -91,6 +101,7 @@ class Evictions(Record):
     is_move: bool = False
     """Whether the fix itself evicts them. Otherwise, the scheduler preempts them."""
     nodes: Hidden[tuple[str, ...]] = ()
+    """The nodes of the pods; empty if they were all Pending before."""
     awaited_autoscaler: Hidden[str] = ""
     """The autoscaler that adds a node for a replacement; empty if none needs a new node."""
 
@@ -117,25 +128,28 @@ class Loss(Record):
     pods: Hidden[tuple[str, ...]]
     """The pods that are evicted in any order of events."""
     were_pending: Hidden[bool] = False
-    """Whether they are all Pending now, and only get a node during the change."""
+    """Whether all evicted pods are Pending now, and get a node only during the change."""
 
     @classmethod
-    def across(cls, lost: Sequence[Evictions], runs: int) -> Loss:
-        """Combine one workload's evictions. It loses no pod in the rest of the `runs`."""
-        spared = [0] * (runs - len(lost))
-        counts = [len(each.pods) for each in lost] + spared
-        pending = [each.left_pending for each in lost] + spared
+    def across(cls, evictions: Sequence[Evictions], runs: int) -> Loss:
+        """Combine one workload's evictions from several orders of events.
+
+        `runs` is the number of all orders. In those without an item in `evictions`, it lost no pod.
+        """
+        zeros_if_spared = [0] * (runs - len(evictions))
+        counts = [len(lost.pods) for lost in evictions] + zeros_if_spared
+        pending = [lost.left_pending for lost in evictions] + zeros_if_spared
         return cls(
-            lost[0].workload,
-            min(counts),
-            max(counts),
-            max(each.of for each in lost),
-            min(pending),
-            max(pending),
-            is_known=all(each.returning is not None for each in lost),
-            priority=max(each.priority for each in lost),
-            pods=tuple(dict.fromkeys(key for each in lost for key in each.pods)),
-            were_pending=not any(each.nodes for each in lost),
+            workload=evictions[0].workload,
+            fewest=min(counts),
+            most=max(counts),
+            of=max(lost.of for lost in evictions),
+            fewest_pending=min(pending),
+            most_pending=max(pending),
+            is_known=all(lost.returning is not None for lost in evictions),
+            priority=max(lost.priority for lost in evictions),
+            pods=tuple(dict.fromkeys(key for lost in evictions for key in lost.pods)),
+            were_pending=not any(lost.nodes for lost in evictions),
         )
 
 
@@ -148,56 +162,60 @@ class Harm(Record):
     """The number of evicted pods of all workloads together, at most."""
     fewest_pending: int
     most_pending: int
+    """The number of evicted pods of all workloads that get no node again, at most."""
     broken_budgets: tuple[str, ...]
     """The PodDisruptionBudgets that break in every order of events, as "namespace/name"."""
     budgets_at_risk: tuple[str, ...]
-    """Those that may break."""
+    """The PodDisruptionBudgets that may break, depending on the order of events."""
     may_hit_any: bool = False
     """Whether more workloads of lower priority may lose pods than `evictedInstead` can name."""
 
     @classmethod
     def across(cls, runs: Sequence[Outcome]) -> Harm:
-        lost: dict[ObjectName, list[Evictions]] = {}
-        for each in (each for run in runs for each in run.preempted):
-            lost.setdefault(each.workload, []).append(each)
+        """Combine the preemptions in the outcomes of several orders of events."""
+        by_workload: dict[ObjectName, list[Evictions]] = {}
+        for run in runs:
+            for lost in run.preempted:
+                by_workload.setdefault(lost.workload, []).append(lost)
         counts = [len(run.victims) for run in runs]
         pending = [run.left_pending for run in runs]
         budgets = [set(run.broken_budgets) for run in runs]
-        always = set.intersection(*budgets)
+        always_broken = set.intersection(*budgets)
         return cls(
-            tuple(Loss.across(each, len(runs)) for each in lost.values()),
-            min(counts),
-            max(counts),
-            min(pending),
-            max(pending),
-            broken_budgets=tuple(sorted(always)),
-            budgets_at_risk=tuple(sorted(set.union(*budgets) - always)),
+            losses=tuple(Loss.across(evictions, len(runs)) for evictions in by_workload.values()),
+            fewest=min(counts),
+            most=max(counts),
+            fewest_pending=min(pending),
+            most_pending=max(pending),
+            broken_budgets=tuple(sorted(always_broken)),
+            budgets_at_risk=tuple(sorted(set.union(*budgets) - always_broken)),
         )
 
     @property
     def figures(self) -> frozenset[object]:
-        """The numbers and workloads that an answer shows, without the names of the pods."""
-        losses = (replace(each, pods=()) for each in self.losses)
+        """A key that is equal for harms that differ only in which of a workload's pods are hit."""
+        losses = (replace(loss, pods=()) for loss in self.losses)
         return frozenset((*losses, replace(self, losses=())))
 
     @property
     def of_controllers(self) -> tuple[int, int]:
-        """The most evicted pods that have a controller, and the most of them that get no node."""
-        owned = [each for each in self.losses if each.workload.kind != BARE_POD]
-        bare = sum(each.fewest for each in self.losses if each.workload.kind == BARE_POD)
+        """The most evicted pods that have a controller, and the most of those that get no node."""
+        owned = [loss for loss in self.losses if loss.workload.kind != BARE_POD]
+        bare_count = sum(loss.fewest for loss in self.losses if loss.workload.kind == BARE_POD)
+        # The workloads may reach their maxima in different orders, so the totals limit the sums.
         return (
-            min(self.most - bare, sum(each.most for each in owned)),
-            min(self.most_pending - bare, sum(each.most_pending for each in owned)),
+            min(self.most - bare_count, sum(loss.most for loss in owned)),
+            min(self.most_pending - bare_count, sum(loss.most_pending for loss in owned)),
         )
 
     @property
     def priorities(self) -> list[int]:
-        return sorted({each.priority for each in self.losses})
+        return sorted({loss.priority for loss in self.losses})
 
     @property
     def bare_pods(self) -> list[str]:
         """The evicted pods that have no controller."""
-        return [key for each in self.losses if each.workload.kind == BARE_POD for key in each.pods]
+        return [key for loss in self.losses if loss.workload.kind == BARE_POD for key in loss.pods]
 
     @property
     def may_break_budget(self) -> bool:
@@ -214,24 +232,24 @@ class AdmissionStage(enum.StrEnum):
 
     WAITS = "waits"
     ADMISSIBLE = "admissible"
-    """The queue can admit it once other workloads have left room."""
+    """The queue can admit the workload once other workloads have left room."""
     QUOTA_RESERVED = "quota-reserved"
-    """It waits for admission checks."""
+    """The workload has its quota, and waits for admission checks."""
     ADMITTED = "admitted"
 
 
 class QueueEndState(Record):
-    """What Kueue does with a workload. Its replay ends when it admits no more."""
+    """What Kueue does with a workload, up to the point at which it admits no more."""
 
     stage: AdmissionStage
     admitted: int = 0
     """The number of waiting pods that get quota."""
     nodes_checked: bool = False
-    """Whether the scheduler was replayed for those pods."""
+    """Whether it was also checked that the admitted pods get nodes."""
     rescue: str = ""
     """What may still get a node for a pod that fits none, such as an autoscaler."""
     evicted: tuple[str, ...] = ()
-    """The names of the jobs that Kueue evicts for it."""
+    """The names of the jobs that Kueue evicts to admit the workload."""
     preempts: Hidden[bool] = False
     """Whether `rescue` is the scheduler's preemption."""
 
@@ -250,7 +268,7 @@ class DrainEndState(Record):
     lost_data: tuple[str, ...] = ()
     """The pods whose emptyDir data is lost, as "namespace/name"."""
     lost_claims: tuple[str, ...] = ()
-    """The claims whose data is on the own disks of replaced nodes."""
+    """The claims whose data is on the local disks of replaced nodes."""
     tied_claims: Hidden[tuple[tuple[ObjectName, str], ...]] = ()
     """Each claim, with its workload, whose local volume keeps a replaced pod Pending."""
 
@@ -268,13 +286,13 @@ class Outcome(Record):
     waiting: int
     """The number of pods that lacked a node before, or were not created."""
     placed: int
-    """The number of those that get a node."""
+    """The number of the waiting pods that get a node."""
     ready_after: int = 0
     """The number of Ready pods in the end, of any revision."""
     replaces_pods: bool = False
     """Whether it takes a rollout, because pods of an older revision had a node."""
     stop: Stop | None = None
-    """What stops the rest; null if all pods are Ready at the wanted revision."""
+    """What stops the remaining pods; null if all pods are Ready at the wanted revision."""
     added_nodes: tuple[PoolGrowth, ...] = ()
     """The nodes that autoscalers add, and that the workload's or the evicted pods get."""
     evictions: tuple[Evictions, ...] = ()
@@ -306,8 +324,9 @@ class Outcome(Record):
     pending: Hidden[tuple[str, ...]] = ()
     """The replacements of drained pods that get no node."""
     effects: Hidden[tuple[Effect, ...]] = ()
-    """The effects on the workload itself and on those that lose pods for it, the worst first."""
+    """The effects on this workload and on those that lose pods to it, the worst first."""
     stuck_neighbours: Hidden[tuple[StuckNeighbour, ...]] = ()
+    """The rollouts of other workloads that the fix starts, and that get stuck."""
 
     @published
     def reaches_goal(self) -> bool:
@@ -316,12 +335,13 @@ class Outcome(Record):
             return self.drain.completes
         if self.queue is not None and self.queue.rescue:
             return self.queue.admitted == self.waiting
-        is_unrelated = self.stop is not None and self.stop.code in _NO_OBSTACLES
-        is_done = self.stop is None or (is_unrelated and self.placed == self.waiting)
+        has_harmless_stop = self.stop is not None and self.stop.code in _HARMLESS_STOPS
+        is_done = self.stop is None or (has_harmless_stop and self.placed == self.waiting)
         return is_done and not self.not_checked
 
     @property
     def best(self) -> Outcome:
+        """The outcome in the most favourable order of events that was simulated."""
         return self.otherwise or self
 
     @property
@@ -331,53 +351,61 @@ class Outcome(Record):
 
     @property
     def preempted(self) -> tuple[Evictions, ...]:
-        return tuple(each for each in self.evictions if not each.is_move)
+        """The evictions by the scheduler, without the pods that a fix itself evicts."""
+        return tuple(lost for lost in self.evictions if not lost.is_move)
 
     @property
     def awaited_autoscalers(self) -> list[str]:
         """The autoscalers for whose new nodes the replacements of preempted pods wait."""
-        return sorted({each.awaited_autoscaler for each in self.preempted} - {""})
+        return sorted({lost.awaited_autoscaler for lost in self.preempted} - {""})
 
     @property
     def victims(self) -> tuple[str, ...]:
-        return tuple(key for each in self.preempted for key in each.pods)
+        """The preempted pods, as "namespace/name"."""
+        return tuple(key for lost in self.preempted for key in lost.pods)
 
     @property
     def left_pending(self) -> int:
         """The number of preempted pods whose replacements are known to get no node."""
-        return sum(each.left_pending for each in self.preempted)
+        return sum(lost.left_pending for lost in self.preempted)
 
     @property
     def harm(self) -> Harm:
+        """What preemption costs, over all simulated orders of events."""
         return self.harm_range or Harm.across([self])
 
     @property
     def has_range(self) -> bool:
-        """Whether the victims vary by more than which single pod it is."""
+        """Whether the victims depend on the order of events, and are not always a single pod."""
         return self.harm_range is not None and not self.harm_range.is_one_pod
 
     @property
     def named_harm(self) -> Harm:
-        """The victims to name. Of a single victim, `evicted_instead` has the alternatives."""
+        """The harm whose victims an answer names.
+
+        If there is always a single victim, it is that of this outcome, and `evicted_instead` has
+        the alternatives.
+        """
         return self.harm if self.has_range else Harm.across([self])
 
     @property
     def named_returns(self) -> Harm:
         """The harm from which an answer says how many victims get a node again.
 
-        If that number depends on the order of events, this has its range, even for one victim.
+        It is `named_harm`, unless that number depends on the order of events. It then has the whole
+        range, even for a single victim.
         """
         return self.harm if self.harm.fewest_pending < self.harm.most_pending else self.named_harm
 
     @property
     def victim_nodes(self) -> list[str]:
-        return sorted({node for each in self.preempted for node in each.nodes})
+        return sorted({node for lost in self.preempted for node in lost.nodes})
 
     @property
     def also_at_risk(self) -> list[ObjectName]:
         """The workloads that may lose pods besides those of `named_harm`."""
-        known = {each.workload for each in self.named_harm.losses}
-        return [name for name in self.evicted_instead if name not in known]
+        already_named = {loss.workload for loss in self.named_harm.losses}
+        return [name for name in self.evicted_instead if name not in already_named]
 
     def is_matched_by(self, other: Outcome | None) -> bool:
         """Return whether another outcome reaches the goal, at no higher cost."""
@@ -397,28 +425,42 @@ class Outcome(Record):
 
     @classmethod
     def worst_of(cls, outcomes: Iterable[Outcome]) -> Outcome:
-        """Return the worst outcome that Kubernetes allows, with the best if that differs."""
-        worst, *others = runs = sorted(outcomes, key=_progress)
-        lost = {each.workload for run in runs for each in run.preempted}
-        possible = lost.union(*(run.evicted_instead for run in runs))
-        certain = {each.workload for each in worst.preempted}
-        instead = tuple(sorted(possible - certain))
-        cascades = any(run.cascades for run in runs)
-        effects = combine_across_orders([run.effects for run in runs])
-        worst = replace(worst, evicted_instead=instead, cascades=cascades, effects=effects)
+        """Combine the outcomes of several orders of events into the worst one.
+
+        The result also covers the victims and the lowest numbers of all the other orders. If the
+        best outcome gets further or does less harm, it is attached as `otherwise`.
+        """
+        runs = sorted(outcomes, key=_progress_key)
+        worst = runs[0]
+        best = runs[-1]
+        hit_in_any_run = {lost.workload for run in runs for lost in run.preempted}
+        possibly_hit = hit_in_any_run.union(*(run.evicted_instead for run in runs))
+        hit_in_worst_run = {lost.workload for lost in worst.preempted}
+        worst = replace(
+            worst,
+            evicted_instead=tuple(sorted(possibly_hit - hit_in_worst_run)),
+            cascades=any(run.cascades for run in runs),
+            effects=combine_across_orders([run.effects for run in runs]),
+        )
         harm = Harm.across(runs)
-        lowest = min(run.lowest_ready for run in runs)
-        varies = harm.figures != worst.harm.figures
-        worst = replace(worst, lowest_ready=lowest, harm_range=harm if varies else None)
-        worst = replace(worst, stuck_neighbours=tuple(StuckNeighbour.across(runs)))
-        differs = others and _progress(others[-1]) != _progress(worst)
-        return replace(worst, otherwise=others[-1]) if differs else worst
+        harm_varies = harm.figures != worst.harm.figures
+        worst = replace(
+            worst,
+            lowest_ready=min(run.lowest_ready for run in runs),
+            harm_range=harm if harm_varies else None,
+            stuck_neighbours=tuple(StuckNeighbour.across(runs)),
+        )
+        if len(runs) > 1 and _progress_key(best) != _progress_key(worst):
+            return replace(worst, otherwise=best)
+        return worst
 
 
-_NO_OBSTACLES: Final = (StopCode.NOT_READY, StopCode.HELD)
+_HARMLESS_STOPS: Final = (StopCode.NOT_READY, StopCode.HELD)
+"""The stops that do not count as a failure: a pod was not Ready before, or a setting holds it."""
 
 
-def _progress(outcome: Outcome) -> tuple[int, ...]:
+def _progress_key(outcome: Outcome) -> tuple[int, ...]:
+    """Return a sort key for outcomes, the worst first: by progress, and then by harm."""
     harm = len(outcome.broken_budgets), len(outcome.victims), outcome.left_pending
     progress = outcome.reaches_goal, outcome.placed, outcome.ready
     return *progress, *(-count for count in harm)

@@ -1,4 +1,10 @@
-"""Quick ways to ask where a pod would be scheduled, for searches that ask many times."""
+"""Quick ways to ask where a pod would be scheduled, for searches that ask many times.
+
+A search for a fix, such as "how many more nodes does it take?", places pods again and again. A full
+scheduling attempt filters and scores every node, which is too slow for that in a large cluster.
+These functions take shortcuts there, and none of them considers preemption. "Work" is computing
+effort, in the units of `base/work.py`.
+"""
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
@@ -15,25 +21,30 @@ from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.engine.scheduler import Ability, Scheduler
 
-_SAMPLED_FROM_NODES: Final = 500
-_SAMPLE: Final = 100
-"""In a large cluster, the real scheduler also scores only some of the nodes that fit."""
+_LARGE_CLUSTER_NODES: Final = 500
+"""The number of nodes from which a cluster counts as large, and shortcuts are taken."""
+_SAMPLE_SIZE: Final = 100
+"""The number of nodes to try in a large cluster. The real scheduler also scores only some."""
 
 
 def quick_attempt(pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> Attempt:
-    """Schedule a pod without preemption.
+    """Schedule a pod without preemption. The attempt's `winners` are its best nodes.
 
     In a large cluster, only some nodes with room are tried.
     """
-    if len(cluster.nodes) >= _SAMPLED_FROM_NODES and not scheduler.reads_beyond_node(pod, cluster):
-        sample = list(islice(_open_with_room(pod, cluster), _SAMPLE))
+    is_large = len(cluster.nodes) >= _LARGE_CLUSTER_NODES
+    # A rule that looks at other nodes, such as topology spread, needs the whole cluster.
+    if is_large and not scheduler.reads_beyond_node(pod, cluster):
+        sample = list(islice(_allowed_nodes_with_room(pod, cluster), _SAMPLE_SIZE))
         attempt = scheduler.place(pod, cluster.with_only(sample))
-        if attempt.winners or len(sample) < _SAMPLE:
+        has_tried_all = len(sample) < _SAMPLE_SIZE
+        if attempt.winners or has_tried_all:
             return attempt
     return scheduler.place(pod, cluster)
 
 
-def _open_with_room(pod: PodView, cluster: ClusterView) -> Iterator[NodeView]:
+def _allowed_nodes_with_room(pod: PodView, cluster: ClusterView) -> Iterator[NodeView]:
+    """Return the nodes that the pod selects and tolerates, and that have room for its requests."""
     names = cluster.in_order(TargetPools(pod.pod, cluster).open_nodes)
     return (node for node in map(cluster.nodes.__getitem__, names) if node.has_room_for(pod))
 
@@ -43,18 +54,23 @@ def find_fitting_node(pod: PodView, cluster: ClusterView, scheduler: Scheduler) 
 
     If many nodes of a large cluster fit, none is scored.
     """
-    can_sample = len(cluster.nodes) >= _SAMPLED_FROM_NODES
-    if can_sample and (node := find_ample_node(pod, cluster, scheduler, _SAMPLE)):
+    can_sample = len(cluster.nodes) >= _LARGE_CLUSTER_NODES
+    if can_sample and (node := find_ample_node(pod, cluster, scheduler, _SAMPLE_SIZE)):
         return node
     return next(iter(quick_attempt(pod, cluster, scheduler).winners), "")
 
 
 def find_ample_node(pod: PodView, cluster: ClusterView, scheduler: Scheduler, others: int) -> str:
-    """Return a node that the pod fits, without scores, if it fits so many others too; else ""."""
+    """Return a node that the pod fits, provided that it also fits at least `others` more nodes.
+
+    No node is scored. Return "" if too few nodes fit, or if the scheduler cannot check single
+    nodes.
+    """
     can_filter = len(cluster.nodes) > others and Ability.FILTER_NODE in scheduler.abilities
     if can_filter and (rules := scheduler.rules_if_tried(pod, cluster)):
-        for node in islice(filter(rules.fits, _open_with_room(pod, cluster)), others, None):
-            return node.name
+        fitting = filter(rules.fits, _allowed_nodes_with_room(pod, cluster))
+        node = next(islice(fitting, others, None), None)
+        return "" if node is None else node.name
     return ""
 
 
@@ -63,13 +79,13 @@ def best_node(pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> str:
 
     If a large cluster has room only on one node, or on equal empty ones, none is scored.
     """
-    can_skip = (
-        len(cluster.nodes) >= _SAMPLED_FROM_NODES
+    may_skip_scoring = (
+        len(cluster.nodes) >= _LARGE_CLUSTER_NODES
         and Ability.FILTER_NODE in scheduler.abilities
         and scheduler.reads_beyond_node(pod, cluster)  # otherwise, `quick_attempt` samples
         and scheduler.hold_verdict(pod, cluster) is None
     )
-    if can_skip and (rules := scheduler.rules_if_tried(pod, cluster)):
+    if may_skip_scoring and (rules := scheduler.rules_if_tried(pod, cluster)):
         fitting = filter(rules.fits, cluster.nodes_with_free(pod.requests))
         if (first := next(fitting, None)) is None:
             return ""
@@ -79,6 +95,7 @@ def best_node(pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> str:
 
 
 def _are_equal_and_empty(one: NodeView, other: NodeView) -> bool:
+    """Return whether two nodes run only daemon pods, and differ only in their hostname."""
     return (
         all(len(node.pods) == len(node.daemon_pods) for node in (one, other))
         and (one.allocatable, one.requested) == (other.allocatable, other.requested)
@@ -88,13 +105,16 @@ def _are_equal_and_empty(one: NodeView, other: NodeView) -> bool:
 
 
 def work_to_place(pods: int, nodes: int) -> int:
-    """Return the work that it takes to schedule this many pods, one after the other."""
+    """Return the computing effort of scheduling this many pods, one by one, on this many nodes."""
     per_node = Units.NODE_FILTERED + Units.NODE_SCORED
     return pods * (Units.RULES_PREPARED + Units.CLUSTER_CHANGED + per_node * nodes)
 
 
 def has_room_for_all(cluster: ClusterView, names: tuple[str, ...]) -> bool:
-    """Return whether these nodes' free capacity adds up to all waiting pods that may use them."""
+    """Return whether the named nodes together have room for all waiting pods that may use them.
+
+    This only compares the sums of each resource, so the pods may still not fit.
+    """
     nodes = [cluster.nodes[name] for name in names]
     needed = Counter[str]()
     for pod in cluster.waiting.values():
@@ -104,7 +124,10 @@ def has_room_for_all(cluster: ClusterView, names: tuple[str, ...]) -> bool:
 
 
 def may_use(pod: PodView, node: NodeView) -> bool:
-    """Return whether a waiting pod passes the cheapest checks on the node."""
+    """Return whether a waiting pod could take the node, going by room, labels and taints alone.
+
+    A pod that is being deleted, or has a nominated node already, takes none.
+    """
     return (
         not (pod.terminating or pod.is_nominated)
         and node.has_room_for(pod)
@@ -114,20 +137,23 @@ def may_use(pod: PodView, node: NodeView) -> bool:
 
 
 def count_placed(pods: Sequence[PodView], cluster: ClusterView, scheduler: Scheduler) -> int | None:
-    """Return how many of these waiting pods get a node together; None if they are too many."""
+    """Return how many of these waiting pods get a node together; None if that is too much work."""
     if work_to_place(len(pods), len(cluster.nodes)) > MAX_EXTRA_WORK:
         return None
     count = 0
     for pod in in_queue_order(pods):
-        if (after := bind_to_best(pod, cluster, scheduler)) is not None:
-            cluster = after
-            count = count + 1
+        cluster_with_pod = bind_to_best(pod, cluster, scheduler)
+        if cluster_with_pod is not None:
+            cluster = cluster_with_pod
+            count += 1
     return count
 
 
 def in_queue_order(pods: Sequence[PodView]) -> list[PodView]:
     """Return the pods in the order in which the scheduler tries them."""
-    return sorted(pods, key=lambda p: (-p.priority, p.pod.metadata.creation_timestamp or "", p.key))
+    return sorted(
+        pods, key=lambda pod: (-pod.priority, pod.pod.metadata.creation_timestamp or "", pod.key)
+    )
 
 
 def bind_to_best(pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> ClusterView | None:

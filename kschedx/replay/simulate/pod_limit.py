@@ -1,6 +1,8 @@
-"""How many pods of one workload are simulated.
+"""Limits how many pods of one workload a simulation creates.
 
-A manifest may ask for two billion replicas. The pods beyond the limit are only counted.
+A manifest may ask for two billion replicas, and simulating them would never end. So a controller
+creates pods only up to `pod_limit`, and the rest are only counted. The other functions tell what
+can still be said about such a workload, for example that not even empty nodes would hold its pods.
 """
 
 from typing import Final
@@ -14,25 +16,30 @@ MAX_PODS_PER_CONTROLLER: Final = 1000
 """Maximum number of pods that are simulated for one controller, unless it has more already."""
 MAX_PODS_IN_CLUSTER: Final = 150_000
 """The most pods that Kubernetes supports in one cluster."""
-_PENDING_PODS: Final = 5
-"""The number of pods that are simulated beyond those that fit. The rest would wait like them."""
+_EXTRA_PENDING_PODS: Final = 5
+"""The number of pods to simulate beyond those that fit. Any more would be Pending too."""
 _MAX_SAMPLED_NODES: Final = 50
+"""The most nodes that get a pod each when only a few pods of a huge workload are simulated."""
 
 
 def room_on_empty_nodes(world: World, pod: PodView) -> int:
-    """Return how many such pods the resources of all nodes would hold, without any other pod."""
+    """Return how many copies of the pod all nodes would hold by their resources, if empty."""
     return sum(node.max_copies_of(pod) for node in world.cluster.nodes.values())
 
 
 def room_if_too_small(world: World, workload: Owner) -> int | None:
-    """Return the room on empty nodes, if a partly simulated workload has more pods; else None."""
-    item = world.store.workloads.get(workload)
-    if item is None or not world.count_unsimulated_pods(workload):
+    """Return how many of a workload's pods empty nodes would hold, if it wants more than that.
+
+    Return None if they may all fit, or if all of the workload's pods were simulated.
+    """
+    stored = world.store.workloads.get(workload)
+    if stored is None or not world.count_unsimulated_pods(workload):
         return None
-    if world.autoscaling is not None or len(item.templates) > 1:  # the room is not known
+    # The room is unknown if nodes can be added, or if the pods differ in size.
+    if world.autoscaling is not None or len(stored.templates) > 1:
         return None
-    room = room_on_empty_nodes(world, world.cluster.view(world.admission.next_pod_of(item)))
-    return room if room < item.desired_pods else None
+    room = room_on_empty_nodes(world, world.cluster.view(world.admission.next_pod_of(stored)))
+    return room if room < stored.desired_pods else None
 
 
 def exceeds_any_cluster(world: World) -> bool:
@@ -41,32 +48,36 @@ def exceeds_any_cluster(world: World) -> bool:
 
 
 def has_endless_queue(world: World) -> bool:
-    """Return whether pods wait of which there are so many that they would fill any added node."""
+    """Return whether a Pending pod's controller wants more pods than any cluster holds.
+
+    Its pods would fill any node that is added.
+    """
     owners = {live.owner for live in world.store.pods.with_keys(world.cache.waiting)}
     workloads = (world.store.workloads.get(owner) for owner in owners if owner is not None)
     return any(item.desired_pods > MAX_PODS_IN_CLUSTER for item in workloads if item is not None)
 
 
 def pod_limit(world: World, owner: Owner, wanted: int) -> int:
-    """Return the most pods to simulate for a controller that wants this many."""
+    """Return the most pods to simulate for the controller `owner`, which wants `wanted` pods."""
+    # The limit is never below the number of existing pods, in all ReplicaSets of a Deployment.
     parent = world.store.owner_of(owner)
     siblings = world.initial.store.replica_sets_of(parent) if parent is not None else (owner,)
-    before = sum(map(world.initial.count_active, siblings))
+    existing = sum(map(world.initial.count_active, siblings))
     if wanted <= MAX_PODS_IN_CLUSTER:
-        return max(MAX_PODS_PER_CONTROLLER, before)
-    return max(_telling_pods(world, owner, wanted), before)
+        return max(MAX_PODS_PER_CONTROLLER, existing)
+    return max(_pods_worth_simulating(world, owner, wanted), existing)
 
 
-def _telling_pods(world: World, owner: Owner, wanted: int) -> int:
-    """Return how many pods can change the answer, of more than any cluster holds."""
-    item = world.store.workloads[owner]
+def _pods_worth_simulating(world: World, owner: Owner, wanted: int) -> int:
+    """Return how many pods are worth simulating if more are wanted than any cluster holds."""
+    workload = world.store.workloads[owner]
     # Even a Pending pod uses up a quota, or makes an autoscaler add a node.
     has_quota = bool(world.snapshot.in_namespace(ResourceQuota, owner.namespace))
-    if has_quota or world.autoscaling is not None or len(item.templates) > 1:
+    if has_quota or world.autoscaling is not None or len(workload.templates) > 1:
         return MAX_PODS_PER_CONTROLLER
-    room = room_on_empty_nodes(world, world.cluster.view(world.admission.next_pod_of(item)))
+    room = room_on_empty_nodes(world, world.cluster.view(world.admission.next_pod_of(workload)))
     if room >= MAX_PODS_PER_CONTROLLER and wanted > room:
         # No simulation would fill the nodes, and the count alone shows that the pods do not fit.
-        # One pod for each node of a small cluster still shows whether they keep apart.
-        return min(len(world.cluster.nodes), _MAX_SAMPLED_NODES) + _PENDING_PODS
-    return min(room + _PENDING_PODS, MAX_PODS_PER_CONTROLLER)
+        # One pod for each node of a small cluster still shows whether the pods repel each other.
+        return min(len(world.cluster.nodes), _MAX_SAMPLED_NODES) + _EXTRA_PENDING_PODS
+    return min(room + _EXTRA_PENDING_PODS, MAX_PODS_PER_CONTROLLER)

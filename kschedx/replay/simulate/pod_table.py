@@ -1,4 +1,9 @@
-"""PodTable: the pods of one simulation, stored as its changes to the snapshot's."""
+"""The pods of one simulation, stored as differences from the pods of the snapshot.
+
+A cluster may have 150,000 pods, and one answer takes many simulations, each of which changes only a
+few. So all tables share the snapshot's pods, and each keeps only what was created, updated or
+removed. A pod's key is its "namespace/name", and a `LivePod` is a pod with its simulated state.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +20,7 @@ from kschedx.replay.simulate.snapshot_pods import SnapshotPods
 
 
 class PodTable:
-    """The pods by key. A copy takes time for the changed pods alone."""
+    """The pods by key. The time that `copy` takes depends only on the number of changed pods."""
 
     def __init__(self, base: SnapshotPods) -> None:
         self._base = base
@@ -23,23 +28,29 @@ class PodTable:
         """The pods that were created or updated, and still exist."""
         self._created: dict[str, str] = {}
         """The namespace of each new pod, by key."""
-        self._created_in: dict[str, tuple[str, ...]] = {}
+        self._created_by_namespace: dict[str, tuple[str, ...]] = {}
         """The keys of the new pods of each namespace."""
-        self._changed_on: dict[str, tuple[str, ...]] = {}
+        self._changed_by_node: dict[str, tuple[str, ...]] = {}
         """The keys of the changed pods of each node."""
         self._removed: set[str] = set()
         """The keys of the snapshot's pods that are gone, even if a new pod has the same one."""
-        self._owned: dict[Owner, Collection[str]] = {}
-        """The keys of each owner that has gained or lost a pod. Copies share the values."""
+        self._keys_by_owner: dict[Owner, Collection[str]] = {}
+        """The keys of all pods of each owner that has gained or lost one.
+
+        Copies of the table share the values, so these are replaced and never modified.
+        """
         self._cache = LazyDict(self._find)
         self.get = self._cache.__getitem__
         """Return the pod with a key, or None. A method is too slow for the scheduling loop."""
 
     def copy(self) -> PodTable:
         other = PodTable(self._base)
-        other._changed, other._created = self._changed.copy(), self._created.copy()
-        other._removed, other._owned = self._removed.copy(), self._owned.copy()
-        other._created_in, other._changed_on = self._created_in.copy(), self._changed_on.copy()
+        other._changed = self._changed.copy()
+        other._created = self._created.copy()
+        other._created_by_namespace = self._created_by_namespace.copy()
+        other._changed_by_node = self._changed_by_node.copy()
+        other._removed = self._removed.copy()
+        other._keys_by_owner = self._keys_by_owner.copy()
         return other
 
     def _find(self, key: str) -> LivePod | None:
@@ -63,33 +74,42 @@ class PodTable:
         yield from self._created
 
     def put(self, live: LivePod) -> None:
-        """Create or update a pod."""
+        """Create or update a pod. A pod whose owner changes is removed and created again."""
         key = live.key
         old = self.get(live.key)
         if old is None or old.owner != live.owner:
             if old is not None:
                 self.remove(key)
-            self._created[key] = namespace = live.view.namespace
-            self._created_in[namespace] = (*self._created_in.get(namespace, ()), key)
+            namespace = live.view.namespace
+            self._created[key] = namespace
+            self._created_by_namespace[namespace] = (
+                *self._created_by_namespace.get(namespace, ()),
+                key,
+            )
             if live.owner is not None:
-                self._owned[live.owner] = [*self.keys_of(live.owner), key]
-        if live.node and key not in (there := self._changed_on.get(live.node, ())):
-            self._changed_on[live.node] = (*there, key)
+                self._keys_by_owner[live.owner] = [*self.keys_of(live.owner), key]
+        if live.node:
+            keys_on_node = self._changed_by_node.get(live.node, ())
+            if key not in keys_on_node:
+                self._changed_by_node[live.node] = (*keys_on_node, key)
         self._changed[key] = self._cache[key] = live
 
     def remove(self, key: str) -> None:
         if (owner := self[key].owner) is not None:
-            self._owned[owner] = remaining = list(self.keys_of(owner))
+            self._keys_by_owner[owner] = remaining = list(self.keys_of(owner))
             remaining.remove(key)
         if key in self._base.objects:
             self._removed.add(key)
         if (live := self._changed.pop(key, None)) and live.node:
-            self._changed_on[live.node] = _without(key, self._changed_on[live.node])
+            self._changed_by_node[live.node] = _without(key, self._changed_by_node[live.node])
         if (namespace := self._created.pop(key, None)) is not None:
-            self._created_in[namespace] = _without(key, self._created_in[namespace])
+            self._created_by_namespace[namespace] = _without(
+                key, self._created_by_namespace[namespace]
+            )
         self._cache[key] = None
 
     def with_keys(self, keys: Iterable[str]) -> list[LivePod]:
+        """Return the pods with these keys, skipping keys for which there is no pod."""
         return list(filter(None, map(self.get, keys)))
 
     def values(self) -> list[LivePod]:
@@ -113,28 +133,32 @@ class PodTable:
         return [self._base.live[key] for key in self._base.by_owner.get(owner, ())]
 
     def changed_keys(self) -> set[str]:
-        """Return the keys of the pods that are not as the snapshot has them."""
+        """Return the keys of the pods that were created, updated or removed."""
         return self._changed.keys() | self._removed
 
     def owners(self) -> list[Owner]:
-        owners = filter(None, dict.fromkeys([*self._base.by_owner, *self._owned]))
+        """Return the controllers that have at least one pod."""
+        owners = filter(None, dict.fromkeys([*self._base.by_owner, *self._keys_by_owner]))
         return list(filter(self.keys_of, owners))
 
     def keys_of(self, owner: Owner) -> Collection[str]:
-        keys = self._owned.get(owner)
+        keys = self._keys_by_owner.get(owner)
         return self._base.by_owner.get(owner, ()) if keys is None else keys
 
     def in_namespace(self, namespace: str) -> list[LivePod]:
         stored = in_namespace(Pod, self._base.objects, namespace)
         kept = filterfalse(self._removed.__contains__, stored)
-        return self.with_keys([*kept, *self._created_in.get(namespace, ())])
+        return self.with_keys([*kept, *self._created_by_namespace.get(namespace, ())])
 
     def on_nodes(self, names: Collection[str]) -> list[LivePod]:
-        keys = [key for name in sorted(names) for key in self._base.by_node.get(name, ())]
-        kept = dict.fromkeys(filterfalse(self._removed.__contains__, keys))
-        moved = {key for name in names for key in self._changed_on.get(name, ())}.difference(kept)
-        later = filter(moved.__contains__, self._changed) if len(moved) > 1 else moved
-        return [live for live in self.with_keys([*kept, *later]) if live.node in names]
+        """Return the pods on the named nodes: first those of the snapshot, then the new ones."""
+        snapshot_keys = [key for name in sorted(names) for key in self._base.by_node.get(name, ())]
+        kept = dict.fromkeys(filterfalse(self._removed.__contains__, snapshot_keys))
+        changed = {key for name in names for key in self._changed_by_node.get(name, ())}
+        arrived = changed.difference(kept)
+        # A set has no reproducible order, so take the order of `_changed`.
+        ordered = filter(arrived.__contains__, self._changed) if len(arrived) > 1 else arrived
+        return [live for live in self.with_keys([*kept, *ordered]) if live.node in names]
 
     def unsettled(self) -> list[LivePod]:
         """Return the pods that are not Ready, or are being deleted."""
@@ -144,5 +168,5 @@ class PodTable:
 
 
 def _without(key: str, keys: tuple[str, ...]) -> tuple[str, ...]:
-    place = keys.index(key)
-    return keys[:place] + keys[place + 1 :]
+    index = keys.index(key)
+    return keys[:index] + keys[index + 1 :]

@@ -1,7 +1,9 @@
-"""All that refuses a new pod, apart from quotas: what a replay finds, and what controllers report.
+"""Finds the reasons why the API server would refuse a new pod, apart from a full quota.
 
-A report is about one template at one time. So it may hold for a new pod, have ended, or be
-uncertain.
+There are three sources. kschedx replays admission itself, such as LimitRanges. A server-side dry
+run may have tried the pod. And a controller may report a refusal in an event or a condition, such
+as the denial by a webhook, which no replay can reproduce. A report is about one template at one
+time, so for a new pod it may still hold, have ended, or be uncertain.
 """
 
 from collections.abc import Iterator
@@ -38,150 +40,199 @@ from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.failing_webhooks import FailingWebhooks
 
 
-class _Record(NamedTuple):
-    stored: Workload
+class _ReportedRefusal(NamedTuple):
+    """A refusal that a workload's controller reports, and that the replay does not find."""
+
+    workload: Workload
+    """The workload as it was read from the cluster."""
     report: Reported
     refusal: CreationRefusal
-    only: frozenset[Owner]
-    """The older ReplicaSets that report it, if the newest one does not."""
+    older_reporters: frozenset[Owner]
+    """The older ReplicaSets that report the refusal, if the newest does not; otherwise empty."""
 
 
 class Refusals:
-    """The reports are those of the cluster as it was read. Simulations with changes share them."""
+    """Tells why new pods would be refused. All simulations of a cluster share one instance.
+
+    Reports always come from `snapshot`, the cluster as it was read. The methods take the cluster in
+    which the pod is created, which a change or a fix may have edited, as `admission` or `now`.
+    """
 
     def __init__(self, snapshot: Snapshot, server: Release) -> None:
         self._snapshot = snapshot
         self._server = server
-        self._record = cache(self._find)
-        self._webhooks = cache(self._find_webhooks)
+        self._report_for = cache(self._find_report)
+        self._failing_webhooks = cache(self._find_failing_webhooks)
 
     def of(
         self, item: Object, admission: Admission, reporter: Owner | None = None
     ) -> Iterator[CreationRefusal]:
-        """Yield what refuses the next pods of a workload, or a bare pod.
+        """Yield the refusals of a workload's next pods, or of a bare pod.
 
         `reporter` is another workload whose report applies, such as an earlier Job of a CronJob.
         """
-        for template, _ in groupby(templates_of(item)):
+        for template, _ in groupby(templates_of(item)):  # skips repetitions of a template
             pod = next_pod_of(item, admission, template)
             yield from self.of_pod(pod, item, reporter or Owner.of(item), admission)
 
     def of_pod(
         self, pod: Pod, source: Object, owner: Owner, admission: Admission
     ) -> Iterator[CreationRefusal]:
-        """Yield what refuses a pod of `owner`.
+        """Yield the refusals of one new pod of the workload `owner`.
 
-        `source` is the version or revision that it is of.
+        `source` has the pod's template: it is a version of the workload, or one of its revisions.
         """
         replayed = list(creation_refusals(pod, admission, source))
         yield from replayed
-        tried = self._tried(owner, source, admission.snapshot)
-        if tried and (tried.pod_refusal or tried.doubt):
-            yield dry_run_refusal(tried.pod_refusal, tried.doubt)
-        is_accepted = REAL_POD in pod.metadata.annotations or (tried and tried.pod)
-        reported = None if is_accepted else self.reported(owner, source, admission.snapshot)
+        dry_run = self._dry_run_result(owner, source, admission.snapshot)
+        if dry_run and (dry_run.pod_refusal or dry_run.doubt):
+            yield dry_run_refusal(dry_run.pod_refusal, dry_run.doubt)
+        # If the real API server has just accepted the pod, an earlier report no longer holds.
+        passed_dry_run = REAL_POD in pod.metadata.annotations or (dry_run and dry_run.pod)
+        reported = None if passed_dry_run else self.reported(owner, source, admission.snapshot)
         if reported is not None and all(refusal.code != reported.code for refusal in replayed):
             yield reported
         if reported is None or reported.code != WEBHOOK_FAILS:
-            yield from self._webhooks().refusals(pod, admission.snapshot)
+            # A webhook that fails for other workloads may fail for this one too.
+            yield from self._failing_webhooks().refusals(pod, admission.snapshot)
 
-    def _tried(self, owner: Owner, source: Object, now: Snapshot) -> Any:
-        """Return the result of a dry run of the workload's pod, unless its template has changed."""
-        tried = now.next_pods.get(owner)
-        stored = tried and stored_workload(owner, self._snapshot)
-        is_revision = isinstance(source, Revision) and Owner.of(source) != owner
-        if not (tried and stored) or self._differs(stored, source, is_revision=is_revision):
+    def _dry_run_result(self, owner: Owner, source: Object, now: Snapshot) -> Any:
+        """Return the `DryRunResult` of creating one more pod of the workload.
+
+        Return None if there was no dry run, if `source` has another template than the one that was
+        tried, or if the replay finds the same refusal.
+        """
+        dry_run = now.next_pods.get(owner)
+        if not dry_run:
             return None
-        as_asked = Admission(self._snapshot.as_read or self._snapshot, self._server)
-        return None if is_replayed(tried.pod_codes, stored, as_asked) else tried
+        stored = stored_workload(owner, self._snapshot)
+        is_revision = isinstance(source, Revision) and Owner.of(source) != owner
+        if not stored or self._template_differs(stored, source, is_revision=is_revision):
+            return None
+        admission_as_read = Admission(self._snapshot.as_read or self._snapshot, self._server)
+        return None if is_replayed(dry_run.pod_codes, stored, admission_as_read) else dry_run
 
     def reported(self, owner: Owner, source: Object, now: Snapshot) -> CreationRefusal | None:
-        """Return the refusal that is reported for a workload, unless it has ended `now`."""
-        if (record := self._record(owner)) is None:
+        """Return the refusal that the workload's controller reports, for a pod made from `source`.
+
+        Return None if there is no report, if its cause has ended in the cluster `now`, or if it
+        does not apply to that pod.
+        """
+        if (reported := self._report_for(owner)) is None:
             return None
-        stored, report, refusal, only = record
-        if (holds := lasts(report, owner.namespace, now)) is False:
+        stored, report, refusal, older_reporters = reported
+        still_holds = lasts(report, owner.namespace, now)  # None if that is unknown
+        if still_holds is False:
             return None
         if refusal.code in NAMED:
+            # A missing PriorityClass, RuntimeClass or ServiceAccount stops the pods that name it.
             name = names_in(template_of(source).spec, source, now)[refusal.code]
             if name is not None:
                 return refusal if name == refusal.name else None
         is_revision = isinstance(source, Revision) and Owner.of(source) != owner
         if is_revision and refusal.about == NO_REPLICA_SET:
-            return None
+            return None  # only the new ReplicaSet was refused, and this one exists
         if refusal.code == WEBHOOK_FAILS:
-            return refusal
-        if only and Owner.of(source) not in only:
+            return refusal  # a webhook that does not answer fails for any template
+        if older_reporters and Owner.of(source) not in older_reporters:
             return None
-        is_same = bool(only) or not self._differs(stored, source, is_revision=is_revision)
+        has_same_template = bool(older_reporters) or not self._template_differs(
+            stored, source, is_revision=is_revision
+        )
         # The usage of a quota changes with each pod, and what a webhook adds to them is unknown.
-        is_certain = bool(holds) and is_same and refusal.code != "quota-exceeded"
+        is_certain = bool(still_holds) and has_same_template and refusal.code != "quota-exceeded"
         return replace(refusal, is_certain=is_certain)
 
-    def _differs(self, stored: Workload, source: Object, *, is_revision: bool) -> bool:
-        """Return whether a template differs from the reported one by more than a restart."""
+    def _template_differs(self, stored: Workload, source: Object, *, is_revision: bool) -> bool:
+        """Return whether `source` has another template than `stored`, apart from a restart."""
         template = template_of(source)
         if is_revision and isinstance(source, Revision):
             changes = changes_since(source, stored, self._snapshot)
         elif has_unseen_change(stored) or CHANGED_FIELDS in template.metadata.annotations:
+            # Either the controller's status is about an earlier spec, or a field has changed that
+            # kschedx does not keep, such as `env`.
             return True
         else:
             changes = template_changes(stored.template, template)
         return any(RESTART_ANNOTATION not in change.path for change in changes)
 
-    def _find(self, owner: Owner) -> _Record | None:
-        """Return what a workload's controller reports, unless the replay finds the same."""
+    def _find_report(self, owner: Owner) -> _ReportedRefusal | None:
+        """Return the refusal that a workload's controller reports.
+
+        Return None if it reports none, or if the replay finds the same refusal by itself.
+        """
         kind = WORKLOADS_BY_NAME.get(owner.kind)
         snapshot = self._snapshot
         stored = snapshot.get(kind, f"{owner.namespace}/{owner.name}") if kind else None
         if stored is None or not has_failure_on_record(snapshot, stored):
             return None
         causes = workload_state(snapshot, stored, self._server).not_created
-        # A simulation counts the pods itself, so only the record tells of a wrong count.
-        found = (
-            each for each in causes if not (isinstance(each, QuotaRefusal) and each.is_miscounted)
-        )
-        replayed = {other.code for other in found if isinstance(other, CreationRefusal)}
+        replayed_codes: set[str] = set()
         for cause in causes:
-            if cause.report is not None:
-                refusal = replace(refusal_in(cause.report), about=cause.code)
-                is_counted = cause.code == NO_REPLICA_SET and self._is_full(refusal.name, owner)
-                is_same = refusal.code in replayed or (replayed and refusal.code == RECORDED)
-                only = self._older_reporters(stored) if cause.code == RECORDED else frozenset()
-                return (
-                    None if is_same or is_counted else _Record(stored, cause.report, refusal, only)
-                )
+            # A simulation counts the pods itself, so it cannot find a refusal that comes from a
+            # wrong count in the quota's status.
+            is_miscounted = isinstance(cause, QuotaRefusal) and cause.is_miscounted
+            if isinstance(cause, CreationRefusal) and not is_miscounted:
+                replayed_codes.add(cause.code)
+        for cause in causes:
+            if cause.report is None:
+                continue
+            refusal = replace(refusal_in(cause.report), about=cause.code)
+            is_replica_set_quota = cause.code == NO_REPLICA_SET and self._replica_sets_fill_quota(
+                refusal.name, owner
+            )
+            # RECORDED is the code of a report of no known kind, which any replayed one may explain.
+            is_explained = refusal.code in replayed_codes or (
+                bool(replayed_codes) and refusal.code == RECORDED
+            )
+            older = self._older_reporters(stored) if cause.code == RECORDED else frozenset()
+            if is_explained or is_replica_set_quota:
+                return None
+            return _ReportedRefusal(stored, cause.report, refusal, older)
         return None
 
-    def _is_full(self, name: str, owner: Owner) -> bool:
-        """Return whether the ReplicaSets in the snapshot use up this quota.
+    def _replica_sets_fill_quota(self, quota_name: str, owner: Owner) -> bool:
+        """Return whether the snapshot's ReplicaSets use up a quota in the namespace of `owner`.
 
-        A dump may lack some.
+        If so, a simulation finds the refusal by itself. It does not if a dump lacks some of them.
         """
-        quota = self._snapshot.get(ResourceQuota, f"{owner.namespace}/{name}")
-        sets = self._snapshot.all(ReplicaSet).values()
-        count = sum(replica_set.namespace == owner.namespace for replica_set in sets)
+        quota = self._snapshot.get(ResourceQuota, f"{owner.namespace}/{quota_name}")
+        replica_sets = self._snapshot.all(ReplicaSet).values()
+        count = sum(replica_set.namespace == owner.namespace for replica_set in replica_sets)
         return replica_set_refusal(owner.namespace, count, filter(None, [quota])) is not None
 
     def _older_reporters(self, stored: Workload) -> frozenset[Owner]:
-        sets = [
+        """Return the older ReplicaSets that report a refusal, if the newest one creates its pods.
+
+        The refusal is then about the old templates alone. Otherwise return an empty set.
+        """
+        replica_sets = [
             revision
-            for revision in revisions_of(stored, self._snapshot)
+            for revision in revisions_of(stored, self._snapshot)  # the newest first
             if isinstance(revision, Workload)  # only these create pods, and so report refusals
         ]
         reporters = [
             replica_set
-            for replica_set in sets
+            for replica_set in replica_sets
             if has_failure_on_record(self._snapshot, replica_set)
         ]
-        is_older = reporters and reporters[0] is not sets[0] and sets[0].replicas
-        return frozenset(map(Owner.of, reporters if is_older else ()))
+        if not reporters:
+            return frozenset()
+        newest = replica_sets[0]
+        if reporters[0] is newest or not newest.replicas:
+            return frozenset()
+        return frozenset(map(Owner.of, reporters))
 
-    def _find_webhooks(self) -> FailingWebhooks:
+    def _find_failing_webhooks(self) -> FailingWebhooks:
+        """Collect the failed webhook calls that the controllers of all workloads report."""
         snapshot = self._snapshot
-        # A Deployment repeats the report of its ReplicaSet.
-        parents = () if snapshot.all(ReplicaSet) else snapshot.all(Deployment).values()
-        short = sorted(map(Owner.of, (*short_workloads(snapshot), *parents)))
-        records = filter(None, map(self._record, short))
-        failed = ((e.stored, e.refusal) for e in records if e.refusal.code == WEBHOOK_FAILS)
-        return FailingWebhooks(failed, snapshot)
+        # A Deployment repeats the report of its ReplicaSet, so it is needed only without those.
+        deployments = () if snapshot.all(ReplicaSet) else snapshot.all(Deployment).values()
+        owners = sorted(map(Owner.of, (*short_workloads(snapshot), *deployments)))
+        reports = filter(None, map(self._report_for, owners))
+        failed_calls = (
+            (reported.workload, reported.refusal)
+            for reported in reports
+            if reported.refusal.code == WEBHOOK_FAILS
+        )
+        return FailingWebhooks(failed_calls, snapshot)

@@ -1,12 +1,15 @@
-"""Rollout: the simulation of a workload change, and the state in which it ends.
+"""Simulates the rollout of a changed workload, to answer "will this rollout finish?".
 
-With the update strategy OnDelete, old pods are replaced only when someone deletes them.
+`Rollout` describes the change and the assumptions. Its `simulate` returns a `SimulatedRollout`,
+which tells whether all pods were replaced, and if not, which pod the rollout waits for. A result is
+"not checked" if it depends on something that the snapshot of the cluster does not show.
 
-A preemption that would happen anyway is not charged to the rollout. An unrelated Pending pod whose
-fate is unknown is tried on each node where it could be in the way.
+With the update strategy OnDelete, old pods are replaced only when someone deletes them. A
+StatefulSet, a DaemonSet and a Deployment with `Recreate` wait for a pod that cannot stop, as on an
+unreachable node. A rolling Deployment does not.
 
-A StatefulSet, a DaemonSet and `Recreate` wait for a pod that cannot stop, as on an unreachable
-node. A rolling Deployment does not.
+A preemption that would also happen without the rollout is not blamed on it. An unrelated Pending
+pod whose fate is unknown is tried on each node where it could be in the way.
 """
 
 from __future__ import annotations
@@ -59,8 +62,9 @@ class Rollout(Scenario):
     never_ready: bool = False
     """Whether to assume that the first version in `steps` has pods that never become Ready."""
     recovery: Recovery = Recovery.BY_RESTART
+    """Whether the pods that are not Ready now, or their replacements, become Ready."""
     after_taint_evictions: bool = False
-    """Whether to begin only when NoExecute taints have evicted their pods, as on a dead node."""
+    """Whether to begin only after NoExecute taints have evicted their pods, as on a dead node."""
     also: tuple[Workload, ...] = ()
     """Other workloads that are changed when the rollout starts, in this order.
 
@@ -76,15 +80,18 @@ class Rollout(Scenario):
     deletes_old_pods: bool = False
     """Whether the old pods of a changed OnDelete workload are deleted one by one."""
     through_abort: bool = False
-    """Whether to go on if the controller aborts the last version, instead of ending just before."""
+    """Whether to simulate the controller's abort of the last version, or to end before it."""
     keeps_waiting: bool = False
-    """Whether the controller's `outside_wait` lasts, instead of ending at once."""
+    """Whether a controller that waits for something outside, such as a hook, waits forever.
+
+    By default, such a wait ends at once.
+    """
     until: Callable[[World], bool] | None = None
     """A function that ends the rollout of the first version early, by returning True."""
     taken_by_undecided: frozenset[str] = frozenset()
     """The nodes that Pending pods of other workloads take, if it is unknown whether they fit."""
     is_held_back: Callable[[World, LivePod], bool] | None = None
-    """The function that tells which pods of other workloads get no node, to test their blame."""
+    """A function that returns True for pods to keep Pending, to test whether they are to blame."""
 
     @property
     def owner(self) -> Owner:
@@ -104,6 +111,7 @@ class Rollout(Scenario):
         Without `choices`, the order that is most likely to fail is used.
         """
         result = self._run(choices)
+        # Only a `_NextVersion` step returns a bool, so this is the result of the last such step.
         resized = next((end for end in reversed(result.ends) if isinstance(end, bool)), False)
         simulated = SimulatedRollout(self, result, resized)
         if result.world.autoscaling is not None and not simulated.complete:
@@ -122,19 +130,23 @@ class Rollout(Scenario):
         return False
 
     def _run(self, choices: Choices | None) -> Result:
-        start = Apply(self.first_changes, self.deletes_old_pods), Settle(self.until)
-        steps = *self._earlier_steps, *start, *self._later_steps
+        first_version = Apply(self.first_changes, self.deletes_old_pods), Settle(self.until)
+        steps = *self._earlier_steps, *first_version, *self._later_steps
         subjects = frozenset(map(Owner.of, self.first_changes))
         change = Change(steps, subjects, conditions=self._conditions)
         return run(self.control_plane, self.snapshot, change, choices)
 
     @property
     def _earlier_steps(self) -> tuple[Step, ...]:
+        """The steps to take before the first version is applied."""
         return (EvictByTaints(),) if self.after_taint_evictions else ()
 
     @property
     def _later_steps(self) -> tuple[Step, ...]:
-        steps: list[Step] = [_NextVersion(self, *pair) for pair in pairwise(self.steps)]
+        """The steps to take after the first version has rolled out as far as it can."""
+        steps: list[Step] = [
+            _NextVersion(self, before, after) for before, after in pairwise(self.steps)
+        ]
         if self.through_abort:
             steps.append(_LetAbort(self.owner))
         return tuple(steps)
@@ -142,17 +154,18 @@ class Rollout(Scenario):
     @property
     def _conditions(self) -> Conditions:
         return Conditions(
-            self.timing,
-            self.policy,
-            self.recovery,
-            self._has_first_template if self.never_ready else None,
-            self.arrivals,
-            self.keeps_waiting,
-            self.taken_by_undecided,
-            self.is_held_back,
+            timing=self.timing,
+            policy=self.policy,
+            recovery=self.recovery,
+            never_ready=self._has_first_template if self.never_ready else None,
+            arrivals=self.arrivals,
+            keeps_waiting=self.keeps_waiting,
+            taken_by_undecided=self.taken_by_undecided,
+            is_held_back=self.is_held_back,
         )
 
     def _has_first_template(self, world: World, live: LivePod) -> bool:
+        """Return whether the pod belongs to the workload, and is made from `steps[0]`."""
         if live.owner is None or world.store.workload_of(live) != self.owner:
             return False
         template = without_hash(self.steps[0].template)
@@ -179,14 +192,14 @@ class _NextVersion(Step):
     after: Rollable
 
     def perform(self, simulation: Simulation) -> bool:
-        """Return whether it only scales a workload whose rollout is complete."""
-        so_far = SimulatedRollout(self.rollout, Result(Change(()), simulation))
-        resizes = self.before.templates == self.after.templates and so_far.complete
+        """Apply the version, and return whether it only scales a workload that had rolled out."""
+        state_so_far = SimulatedRollout(self.rollout, Result(Change(()), simulation))
+        only_scales = self.before.templates == self.after.templates and state_so_far.complete
         _LetAbort(self.rollout.owner).perform(simulation)
         simulation.wait()
         Apply((self.after,), self.rollout.deletes_old_pods).perform(simulation)
         simulation.run()
-        return resizes
+        return only_scales
 
 
 class SimulatedRollout(Record, dict=True):
@@ -199,7 +212,7 @@ class SimulatedRollout(Record, dict=True):
 
     @cached_property
     def world(self) -> World:
-        """The final state of the cluster. Whoever lets the simulation go on changes it."""
+        """The final state of the cluster. It changes if a caller continues the simulation."""
         return self.result.world
 
     @property
@@ -224,6 +237,7 @@ class SimulatedRollout(Record, dict=True):
 
     @property
     def item(self) -> Rollable:
+        """The last version of the workload that was applied."""
         return self.rollout.steps[-1]
 
     @property
@@ -232,16 +246,24 @@ class SimulatedRollout(Record, dict=True):
 
     @property
     def anyway(self) -> Anyway:
+        """The preemptions that would also happen without the rollout."""
         return self.result.anyway
 
     @cached_property
     def own_events(self) -> Sequence[SimulationEvent]:
         """The events since the change that would not happen without it."""
-        events = self.events[self.world.changes[0][1] :]
-        return [e for e in events if e.workload == self.owner or not self.anyway.has(e.pod)]
+        _, events_before_change = self.world.changes[0]
+        return [
+            event
+            for event in self.events[events_before_change:]
+            if event.workload == self.owner or not self.anyway.has(event.pod)
+        ]
 
     def doubt_undecided_pods(self) -> None:
-        """Mark the rollout as not checked if a pod with an unknown fate can change its outcome."""
+        """Mark the rollout as not checked if another Pending pod could change its result.
+
+        This concerns the pods of other workloads for which it is unknown whether they fit a node.
+        """
 
         def succeeds(nodes: frozenset[str]) -> bool:
             rollout = replace(self.rollout, taken_by_undecided=nodes)
@@ -251,40 +273,54 @@ class SimulatedRollout(Record, dict=True):
 
     @cached_property
     def pods(self) -> tuple[LivePod, ...]:
-        """The workload's pods, without those that have ended or for which nothing waits."""
+        """The workload's pods that have not finished.
+
+        Terminating pods are left out if the rollout is complete without waiting for them.
+        """
         pods = [live for live in self.world.store.pods_of_workload(self.owner) if not live.terminal]
         active = [live for live in pods if live.active]
-        # Only a pod with a name or a node of its own is waited for once it has been replaced.
-        nodes = {live.node for live in active} if self.item.one_per_node else ()
-        is_awaited = self.item.has_ordinals or any(p.terminating and p.node in nodes for p in pods)
-        if is_awaited or len(active) != self.wanted:
+        # A controller waits for a terminating pod only if its successor needs the same name, as in
+        # a StatefulSet, or the same node, as in a DaemonSet.
+        daemon_nodes = {live.node for live in active} if self.item.one_per_node else ()
+        awaits_old_pod = self.item.has_ordinals or any(
+            live.terminating and live.node in daemon_nodes for live in pods
+        )
+        if awaits_old_pod or len(active) != self.wanted:
             return tuple(pods)
-        updated = sum(map(self._available, self.controller.updated_pods(active)))
+        updated = sum(map(self._is_available, self.controller.updated_pods(active)))
         return tuple(active if updated == self.wanted else pods)
 
     @cached_property
     def new(self) -> tuple[LivePod, ...]:
+        """Those of `pods` that have the new revision."""
         return tuple(self.controller.updated_pods(self.pods))
 
     @cached_property
     def old(self) -> tuple[LivePod, ...]:
-        new = {live.key for live in self.new}
-        return tuple(live for live in self.pods if live.key not in new)
+        """Those of `pods` that have an older revision."""
+        new_keys = {live.key for live in self.new}
+        return tuple(live for live in self.pods if live.key not in new_keys)
 
-    def _available(self, live: LivePod) -> bool:
+    def _is_available(self, live: LivePod) -> bool:
         return live.available(self.item.min_ready_seconds, self.world.now)
 
     @cached_property
     def not_ready(self) -> tuple[LivePod, ...]:
         """The workload's pods that are terminating or have not been Ready for `minReadySeconds`."""
-        return tuple(p for p in self.pods if p.terminating or not self._available(p))
+        return tuple(live for live in self.pods if live.terminating or not self._is_available(live))
 
     @property
     def stuck_pod(self) -> LivePod | None:
-        """The pod that the rollout waits for. If there are several, an unscheduled one."""
-        surges = self.item.uses_replica_sets
+        """The pod that the rollout waits for; None if all pods are available.
+
+        If there are several, a pod without a node is preferred. For a workload with ReplicaSets,
+        terminating pods come last, since a rolling update does not wait for them.
+        """
+        uses_replica_sets = self.item.uses_replica_sets
         return min(
-            self.not_ready, key=lambda p: (bool(p.node), p.terminating and surges), default=None
+            self.not_ready,
+            key=lambda live: (bool(live.node), live.terminating and uses_replica_sets),
+            default=None,
         )
 
     @property
@@ -294,11 +330,13 @@ class SimulatedRollout(Record, dict=True):
 
     @cached_property
     def wanted(self) -> int:
+        """The number of pods that the workload should have."""
         return self.controller.desired_pods()
 
     @cached_property
     def updated(self) -> int:
-        return sum(live.active and self._available(live) for live in self.new)
+        """The number of pods that have the new revision, are available, and are not terminating."""
+        return sum(live.active and self._is_available(live) for live in self.new)
 
     @property
     def unsimulated_pods(self) -> int:
@@ -306,12 +344,16 @@ class SimulatedRollout(Record, dict=True):
 
         It is 0 if a simulated pod is pending, because the rollout is then stuck regardless.
         """
-        waits = any(not live.node for live in self.pods)
-        return 0 if waits else self.world.count_unsimulated_pods(self.owner)
+        has_pending_pod = any(not live.node for live in self.pods)
+        return 0 if has_pending_pod else self.world.count_unsimulated_pods(self.owner)
 
     @cached_property
     def too_little_room(self) -> int | None:
-        """The room on empty nodes, if only that shows that not all pods get a node; else None."""
+        """How many of the workload's pods empty nodes would hold, if it wants more than that.
+
+        It is None unless the workload has `unsimulated_pods`, because otherwise the simulation then
+        shows whether the pods fit.
+        """
         return room_if_too_small(self.world, self.owner) if self.unsimulated_pods else None
 
     @property
@@ -320,6 +362,7 @@ class SimulatedRollout(Record, dict=True):
 
     @property
     def succeeds(self) -> bool:
+        """Whether the rollout completes, or goes as far as the workload's settings allow."""
         return self.complete or bool(self.held_by)
 
     @cached_property
@@ -337,47 +380,59 @@ class SimulatedRollout(Record, dict=True):
 
     @property
     def lasting_wait(self) -> OutsideWait | None:
+        """What the controller waits for outside the simulation, if `keeps_waiting` is set."""
         return self.controller.outside_wait() if self.rollout.keeps_waiting else None
 
     def with_lasting_wait(self) -> SimulatedRollout:
-        """Return the run in which the controller's `outside_wait` lasts, if that holds the rollout.
+        """Simulate again, assuming that what the controller waits for, such as a hook, never ends.
 
-        A run that fails even without the wait is returned as it is, so that no wait hides a
-        finding.
+        Return that simulation if the wait holds the rollout up, and otherwise this one. A rollout
+        that fails even without the wait is returned as it is, so that the wait hides no failure.
         """
         if not self.succeeds or self.world.not_checked or not self.controller.outside_wait():
             return self
         waiting = replace(self.rollout, keeps_waiting=True).simulate()
-        same = (waiting.updated, len(waiting.pods)) == (self.updated, len(self.pods))
-        return self if same else waiting
+        ends_the_same = (waiting.updated, len(waiting.pods)) == (self.updated, len(self.pods))
+        return self if ends_the_same else waiting
 
     def without_recovery(self) -> SimulatedRollout:
-        """Return the run in which the pods that are not Ready do not recover, if that one fails."""
+        """Simulate again, assuming that a restart does not cure the pods that are not Ready now.
+
+        Return that simulation if only it fails, and otherwise this one.
+        """
         unready = self.world.initial.unready
         rollout = self.rollout
         if not self.succeeds or self.world.not_checked or not unready.has_lasting_fault(self.owner):
             return self
-        feared = replace(rollout, recovery=Recovery.NONE).simulate(self.choices.repeat())
-        return self if feared.succeeds else feared
+        pessimistic = replace(rollout, recovery=Recovery.NONE).simulate(self.choices.repeat())
+        return self if pessimistic.succeeds else pessimistic
 
     def doubt_taint_evictions(self) -> None:
-        """Mark the run as not checked if it ends otherwise once taints have evicted their pods."""
-        if (evicted := self.world.initial.evicted_by_taints) and not self.world.not_checked:
-            later = replace(self.rollout, after_taint_evictions=True)
-            if later.simulate(self.choices.repeat()).succeeds != self.succeeds:
-                nodes = join_few_names(sorted({live.node for live in evicted}))
-                why = Unknown.TAINT_EVICTS.of(nodes)
-                self.world.not_checked[str(self.owner)] = why
+        """Mark the rollout as not checked if its result depends on when taints evict pods."""
+        evicted = self.world.initial.evicted_by_taints
+        if not evicted or self.world.not_checked:
+            return
+        later_rollout = replace(self.rollout, after_taint_evictions=True)
+        if later_rollout.simulate(self.choices.repeat()).succeeds != self.succeeds:
+            nodes = join_few_names(sorted({live.node for live in evicted}))
+            self.world.not_checked[str(self.owner)] = Unknown.TAINT_EVICTS.of(nodes)
 
     @property
     def doubted_pods(self) -> list[LivePod]:
-        """The pods of the snapshot whose failure to recover is all that stops this run."""
-        is_feared = self.rollout.recovery is Recovery.NONE
-        return self.world.initial.unready.of(self.owner) if is_feared else []
+        """The workload's pods that are not Ready now, if this simulation assumes no recovery.
+
+        After `without_recovery`, they are all that stops the rollout. Otherwise the list is empty.
+        """
+        assumes_no_recovery = self.rollout.recovery is Recovery.NONE
+        return self.world.initial.unready.of(self.owner) if assumes_no_recovery else []
 
     @property
     def refusals(self) -> Iterator[CreationRefusal]:
-        """The refusals that hold the rollout up. An old ReplicaSet may lack pods without harm."""
+        """The API server's refusals of new pods that hold the rollout up.
+
+        An old ReplicaSet may lack pods without harm, so its refusal counts only if it is by a
+        quota.
+        """
         store = self.world.store
         reasons = self.world.blocked.reasons
         for owner in sorted(reasons.keys() & store.with_replica_sets(self.owner)):
@@ -390,30 +445,49 @@ class SimulatedRollout(Record, dict=True):
 
     def blocking_volumes(self, live: LivePod) -> tuple[AttachedElsewhere, ...]:
         """Return the pod's volumes that are attached to another node and so block its start."""
-        return (
-            self.world.attachments.attached_elsewhere(live.pod, self.world.snapshot)
-            if live.node
-            else ()
-        )
+        if not live.node:
+            return ()
+        return self.world.attachments.attached_elsewhere(live.pod, self.world.snapshot)
 
     def unstopped_obstacles(self) -> list[LivePod]:
-        """Return the pods that never stop and are the workload's own, or hold what it waits for."""
-        world = self.world
-        live = self.stuck_pod
-        stuck = sorted(
-            (pod for pod in world.store.pods.unsettled() if pod.stuck), key=lambda p: p.key
+        """Return the pods that never stop, as on a dead node, and so block the rollout.
+
+        They are the workload's own pods, or hold the quota, volume or room that it waits for.
+        """
+        awaited = self.stuck_pod
+        unsettled = self.world.store.pods.unsettled()
+        never_stop = sorted((live for live in unsettled if live.stuck), key=lambda live: live.key)
+        blocking_keys = {live.key for live in self.not_ready}
+        # The quota count/pods includes every Pod object, whatever its state.
+        lacks_pod_quota = any(
+            isinstance(refusal, QuotaRefusal) and refusal.resource == POD_OBJECTS
+            for refusal in self.refusals
         )
-        holders = {pod.key for pod in self.not_ready}
-        if any(isinstance(r, QuotaRefusal) and r.resource == POD_OBJECTS for r in self.refusals):
-            holders |= {pod.key for pod in stuck if pod.pod.namespace == self.owner.namespace}
-        if live is not None and stuck:
-            holders |= {key for volume in self.blocking_volumes(live) for key in volume.pods}
-            rules = None if live.node else world.scheduler.rules_if_tried(live.view, world.cluster)
-            for name in {pod.node for pod in stuck} & world.cluster.nodes.keys() if rules else ():
-                there = tuple(pod.view for pod in stuck if pod.node == name and not pod.terminal)
-                if rules and rules.fits(world.cluster.nodes[name], removed=there):
-                    holders |= {view.key for view in there}
-        return [pod for pod in stuck if pod.key in holders]
+        if lacks_pod_quota:
+            namespace = self.owner.namespace
+            blocking_keys |= {live.key for live in never_stop if live.pod.namespace == namespace}
+        if awaited is not None and never_stop:
+            blocking_keys |= {
+                key for volume in self.blocking_volumes(awaited) for key in volume.pods
+            }
+            if not awaited.node:
+                blocking_keys |= self._pods_in_the_way(awaited, never_stop)
+        return [live for live in never_stop if live.key in blocking_keys]
+
+    def _pods_in_the_way(self, pending: LivePod, candidates: Sequence[LivePod]) -> set[str]:
+        """Return the keys of the `candidates` on nodes that `pending` would fit without them."""
+        world = self.world
+        rules = world.scheduler.rules_if_tried(pending.view, world.cluster)
+        if rules is None:
+            return set()
+        keys: set[str] = set()
+        for name in {live.node for live in candidates} & world.cluster.nodes.keys():
+            on_node = tuple(
+                live.view for live in candidates if live.node == name and not live.terminal
+            )
+            if rules.fits(world.cluster.nodes[name], removed=on_node):
+                keys |= {view.key for view in on_node}
+        return keys
 
     @cached_property
     def missed_deadline(self) -> MissedDeadline | None:

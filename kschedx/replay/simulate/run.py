@@ -1,4 +1,10 @@
-"""`run`, the one function that simulates a change of a cluster, and its `Result`."""
+"""The entry point of every simulation: `run` carries out a change, and returns its `Result`.
+
+A `Change` is a list of steps, such as "apply this Deployment, then wait until nothing moves". `run`
+builds a `World`, the mutable state of the simulated cluster, from a snapshot, and takes the steps
+while controllers, scheduler and kubelets react. Where Kubernetes leaves the order of events open,
+`Choices` decides, so one call simulates one possible order.
+"""
 
 from __future__ import annotations
 
@@ -32,9 +38,9 @@ class Result(Record, dict=True):
     change: Change
     simulation: Simulation
     ends: tuple[object, ...] = ()
-    """How each step has ended, as its `perform` returns it."""
+    """What the `perform` method of each step has returned, in the order of the steps."""
     work: int = 0
-    """The units of work that the steps have taken."""
+    """The computing effort of the steps, in the units of `base/work.py`."""
 
     @property
     def world(self) -> World:
@@ -52,10 +58,15 @@ class Result(Record, dict=True):
 
     @cached_property
     def reader(self) -> EffectReader:
+        """The object that computes the `effects` from the simulation's events."""
         return EffectReader(self.world, self.world.initial, self.world.subjects, self.anyway)
 
     def reader_since(self, before: InitialState) -> EffectReader:
-        """Return the effects compared with the cluster before a fix changed the initial state."""
+        """Return a `reader` that compares the end with `before` instead of with the start.
+
+        A fix edits the cluster before the simulation starts, and `before` is the cluster without
+        it.
+        """
         return self.reader if before is self.world.initial else replace(self.reader, before=before)
 
     @property
@@ -65,15 +76,19 @@ class Result(Record, dict=True):
 
     @cached_property
     def snapshot(self) -> Snapshot:
-        """The cluster in the end."""
-        pods = {key: _as_stored(live) for key, live in self.world.store.pods.items()}
+        """The cluster at the end of the simulation."""
+        pods = {key: _pod_for_snapshot(live) for key, live in self.world.store.pods.items()}
         return snapshot_of(self.world, pods)
 
     def continue_with(self, *steps: Step) -> Result:
-        """Take further steps. That changes the world, so this result is then outdated."""
-        start = work_done() - self.work
+        """Take further steps, and return a new result.
+
+        Both results share one `world`, so this one is outdated afterwards.
+        """
+        work_before = work_done()
         ends = [step.perform(self.simulation) for step in steps]
-        return Result(self.change, self.simulation, (*self.ends, *ends), work_done() - start)
+        total_work = self.work + work_done() - work_before
+        return Result(self.change, self.simulation, (*self.ends, *ends), total_work)
 
 
 def run(
@@ -83,7 +98,7 @@ def run(
 
     `choices` selects the order of events. By default, it is the one most likely to fail.
     """
-    world = _world_for(plane, snapshot, change, choices or Choices())
+    world = _build_world(plane, snapshot, change, choices or Choices())
     simulation = Simulation(world)
     conditions = change.conditions
     for step in change.setup:
@@ -95,15 +110,18 @@ def run(
 
 
 def snapshot_of(world: World, pods: Mapping[str, Pod]) -> Snapshot:
-    """Return the objects of a simulation as they are now, with these pods."""
+    """Return a snapshot of a simulation's present objects, with `pods` as its pods."""
     objects: dict[type[Object], dict[str, Object]] = {kind: {} for kind in WORKLOADS}
-    for item in world.store.workloads.values():
-        if type(item) in objects:  # an operator's workload is derived from its pods
-            objects[type(item)][key_of(item)] = item
+    for workload in world.store.workloads.values():
+        # This leaves out an operator's workload, which is no API object but derived from its pods.
+        if type(workload) in objects:
+            objects[type(workload)][key_of(workload)] = workload
     return replace(world.snapshot, objects={**world.snapshot.objects, **objects, Pod: pods})
 
 
-def _world_for(plane: ControlPlane, snapshot: Snapshot, change: Change, choices: Choices) -> World:
+def _build_world(
+    plane: ControlPlane, snapshot: Snapshot, change: Change, choices: Choices
+) -> World:
     conditions = change.conditions
     timing = chance.timing_for(choices, conditions.timing)
     world = World(plane, snapshot, timing, policy=conditions.policy, choices=choices)
@@ -124,10 +142,11 @@ def _world_for(plane: ControlPlane, snapshot: Snapshot, change: Change, choices:
     return world
 
 
-def _as_stored(live: LivePod) -> Pod:
+def _pod_for_snapshot(live: LivePod) -> Pod:
     """Return a simulated pod in the form in which a snapshot stores it.
 
-    If the pod became Ready during the simulation, what its status says against that is removed.
+    If the pod became Ready during the simulation, its outdated conditions and container statuses
+    are removed, since they would say that it is not.
     """
     pod = live.pod
     if not live.ready or (pod.ready and ready_since(pod) is not None):

@@ -1,4 +1,10 @@
-"""The effects of a change over several orders of events, where these can differ."""
+"""Repeats a simulation in pseudo-random orders of events, to find the range of its effects.
+
+If a drain makes pods preempt others or compete for room, chance decides which workload loses.
+`sample_effects` simulates further orders (samples) until the numbers stop changing, so that an
+answer can say "1 to 3 pods" where a single simulation would show only one possibility. An `Effect`
+is what a change does to the Ready pods of one workload.
+"""
 
 from collections.abc import Callable, Sequence
 from typing import Final
@@ -15,60 +21,75 @@ _MAX_SAMPLES: Final = 40
 _SAMPLES_WITHOUT_CHANGE: Final = 10
 """The search stops after this many samples in a row have widened no range."""
 _SHARE_OF_WORK: Final = 4
-"""The work for the samples in a small cluster, as a multiple of `MAX_EXTRA_WORK`."""
+"""The computing budget for samples in a small cluster, as a multiple of `MAX_EXTRA_WORK`."""
 _MAX_ORDERS_IF_LARGE: Final = 3
+"""The most orders of events in a large cluster, including those that are known already."""
 _SHARE_IF_LARGE: Final = 0.5
+"""The computing budget for samples in a large cluster, as a multiple of `MAX_EXTRA_WORK`."""
 
 Effects = tuple[Effect, ...]
 
 
 class Sampled(Record):
-    """The effects of a change as ranges."""
+    """The effects of a change, as ranges over all simulated orders of events."""
 
     effects: Effects
     is_one_of_many: bool = False
-    """Whether they depend on the order of events, and the work limit left only one."""
+    """Whether the effects depend on the order of events, but only one order is included."""
 
 
 def may_vary(effects: Effects) -> bool:
-    """Return whether pods are preempted, or several workloads compete for too little room."""
-    others = [each for each in effects if each.is_bystander]
-    is_preempted = any(Disruption.PREEMPTED in each.disruptions for each in others)
-    return is_preempted or (len(others) > 1 and any(each.unplaced for each in others))
+    """Return whether another order of events may have other effects on the unchanged workloads.
+
+    That is so if their pods are preempted, or if several of them compete for too little room.
+    """
+    bystanders = [effect for effect in effects if effect.is_bystander]
+    is_preempted = any(Disruption.PREEMPTED in effect.disruptions for effect in bystanders)
+    compete_for_room = len(bystanders) > 1 and any(effect.unplaced for effect in bystanders)
+    return is_preempted or compete_for_room
 
 
 def sample_effects(
     known: Sequence[Effects], simulate: Callable[[Choices], Effects | None], first: Result
 ) -> Sampled:
-    """Simulate further orders of events, until they show nothing new or the work is used up.
+    """Simulate further orders of events, until they show nothing new or the budget is used up.
 
     `known` are the effects in the orders that were simulated already, the least favourable first.
-    `simulate` returns None for an order that ends otherwise, and so does not count. `first` is a
-    run that shows what one order costs.
+    `simulate` returns the effects of one order, or None to leave that order out because it ends
+    differently. `first` is a finished simulation, which shows how much effort one order takes.
     """
     orders = list(known)
-    is_large = len(first.world.initial.cluster.nodes) > chance.MAX_NODES
-    is_large |= any(first.world.unsimulated_pods.values())  # a workload is at the limit of pods
+    has_many_nodes = len(first.world.initial.cluster.nodes) > chance.MAX_NODES
+    has_reached_pod_limit = any(first.world.unsimulated_pods.values())
+    is_large = has_many_nodes or has_reached_pod_limit
     effects = combine_across_orders(orders)
     if not may_vary(effects):
         return Sampled(effects)
     if is_large and first.work > _SHARE_IF_LARGE * MAX_EXTRA_WORK:
+        # A single further order would exceed the budget.
         return Sampled(effects, is_one_of_many=len(orders) == 1)
-    is_enough = spare_limit(_SHARE_IF_LARGE if is_large else _SHARE_OF_WORK)
-    last_change = 0
-    for number in range(_MAX_ORDERS_IF_LARGE - len(known) if is_large else _MAX_SAMPLES):
-        if is_enough() or number - last_change >= _SAMPLES_WITHOUT_CHANGE:
+
+    is_out_of_work = spare_limit(_SHARE_IF_LARGE if is_large else _SHARE_OF_WORK)
+    max_samples = _MAX_ORDERS_IF_LARGE - len(known) if is_large else _MAX_SAMPLES
+    samples_at_last_change = 0
+    for number in range(max_samples):
+        if is_out_of_work() or number - samples_at_last_change >= _SAMPLES_WITHOUT_CHANGE:
             break
+        # `order_by_chance` also varies the timing of pods, and the order of equal victims.
         choices = Choices(sample=seed_of(number)) if is_large else chance.order_by_chance(number)
-        if (found := simulate(choices)) is None:
+        sample = simulate(choices)
+        if sample is None:
             continue
-        orders.append(found)
-        before = effects
+        orders.append(sample)
+        previous_effects = effects
         effects = combine_across_orders(orders)
-        if _figures(effects) != _figures(before):
-            last_change = number + 1
+        if _serious_numbers(effects) != _serious_numbers(previous_effects):
+            samples_at_last_change = number + 1
     return Sampled(effects, is_one_of_many=len(orders) == 1)
 
 
-def _figures(effects: Effects) -> set[object]:
-    return {(each.owner, each.lowest.min, each.after) for each in effects if each.is_serious}
+def _serious_numbers(effects: Effects) -> set[object]:
+    """Return the numbers of the serious effects, to tell whether a sample has changed any."""
+    return {
+        (effect.owner, effect.lowest.min, effect.after) for effect in effects if effect.is_serious
+    }

@@ -1,4 +1,9 @@
-"""Scenario: a change with its cluster, which can be simulated in any order of events."""
+"""The common interface of rollouts, drains, node failures and scripts that can be simulated.
+
+A `Scenario` is such a change together with the cluster to which it is made. Its `simulate` method
+runs it in one of the orders of events that Kubernetes allows, and returns the end state as a
+`Simulated`. Code that searches for a failing order, or tests a fix, thus works with any scenario.
+"""
 
 from __future__ import annotations
 
@@ -34,15 +39,21 @@ class Scenario(Record):
         raise NotImplementedError
 
     def amended(self, owner: Owner, amend: Callable[[Any], Any]) -> Self:
-        """Return the scenario that writes what a function makes of one of its workloads."""
+        """Return a copy in which the change applies `amend(workload)` for the workload `owner`."""
         raise NotImplementedError
 
     def with_other_times(self) -> Self | None:
-        """Return it with `Timing.less_favourable`; None if no step of it goes by the clock."""
+        """Return a copy with pessimistic start and stop times of pods (`Timing.less_favourable`).
+
+        Return None if no step depends on the clock, as one with a timeout does.
+        """
         return None
 
     def whole(self, part: Simulated) -> Simulated:
-        """Return the run of the whole change that a run of this scenario is a part of."""
+        """Return the simulation of the whole change, given `part`, a simulation of this scenario.
+
+        The two differ only if this scenario is a part of a larger one, like a rollout in a script.
+        """
         return part
 
 
@@ -62,7 +73,7 @@ class Simulated(Protocol):
 
 
 class PlainChange(Scenario):
-    """Steps that need no analysis of their own, such as the creation of workloads."""
+    """A scenario that is only a list of steps, such as the creation of some workloads."""
 
     change: Change
 
@@ -70,15 +81,16 @@ class PlainChange(Scenario):
         return SimulatedChange(self, run(self.control_plane, self.snapshot, self.change, choices))
 
     def amended(self, owner: Owner, amend: Callable[[Any], Any]) -> Self:
-        def in_step(step: Step) -> Step:
+        def amend_step(step: Step) -> Step:
             if not isinstance(step, Apply):
                 return step
-            items = (amend(each) if Owner.of(each) == owner else each for each in step.workloads)
-            return replace(step, workloads=tuple(items))
+            workloads = (
+                amend(item) if Owner.of(item) == owner else item for item in step.workloads
+            )
+            return replace(step, workloads=tuple(workloads))
 
-        return replace(
-            self, change=replace(self.change, steps=tuple(map(in_step, self.change.steps)))
-        )
+        steps = tuple(map(amend_step, self.change.steps))
+        return replace(self, change=replace(self.change, steps=steps))
 
 
 class SimulatedChange(Record):
@@ -97,9 +109,10 @@ class SimulatedChange(Record):
 
     @property
     def succeeds(self) -> bool:
-        """Whether all pods of the changed workloads are Ready."""
-        subjects = (each for each in self.effects if each.is_subject)
+        """Whether each changed workload has exactly the pods that it wants, and all are Ready."""
+        store = self.world.store
         return all(
-            e.after.min == e.wanted == len(active_pods_of(e.owner, self.world.store))
-            for e in subjects
+            effect.after.min == effect.wanted == len(active_pods_of(effect.owner, store))
+            for effect in self.effects
+            if effect.is_subject
         )

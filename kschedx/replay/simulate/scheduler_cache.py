@@ -1,4 +1,9 @@
-"""SchedulerCache: the nodes and waiting pods of one simulation, as its scheduler sees them."""
+"""The nodes and Pending pods of one simulation, as its scheduler sees them.
+
+The scheduler reads an immutable `ClusterView`, and building a new one means updating its indexes. A
+simulation often changes many nodes between two scheduling attempts, so this cache collects the
+changed nodes, and builds the next view only when it is needed.
+"""
 
 from collections.abc import Mapping
 
@@ -9,22 +14,25 @@ from kschedx.model.snapshot.snapshot import Snapshot
 
 
 class SchedulerCache:
-    """Collects changed nodes until a view is needed, as each new view updates its indexes."""
+    """The latest `ClusterView` of a simulation, and the nodes that have changed since."""
 
     def __init__(self, cluster: ClusterView) -> None:
         self._cluster = cluster
-        self._changed: dict[str, NodeView] = {}
+        self._changed_nodes: dict[str, NodeView] = {}
+        """The nodes whose changes `_cluster` does not have yet, by name."""
         self.scheduler_names = {pod.pod.spec.scheduler_name for pod in cluster.waiting.values()}
-        """The schedulers for which a pod has waited."""
+        """The `schedulerName` of every pod that has been Pending in this simulation."""
 
     def set_view(self, cluster: ClusterView) -> None:
+        """Replace the view. This drops the collected changes, so derive `cluster` from `view()`."""
         self._cluster = cluster
-        self._changed = {}
+        self._changed_nodes = {}
 
     def view(self) -> ClusterView:
-        if self._changed:
-            self._cluster = self._cluster.with_nodes(self._changed.values())
-            self._changed = {}
+        """Return the view of the cluster with all changes so far."""
+        if self._changed_nodes:
+            self._cluster = self._cluster.with_nodes(self._changed_nodes.values())
+            self._changed_nodes = {}
         return self._cluster
 
     @property
@@ -33,6 +41,7 @@ class SchedulerCache:
 
     @property
     def waiting(self) -> Mapping[str, PodView]:
+        """The pods that wait for a node, by "namespace/name"."""
         return self._cluster.waiting
 
     @property
@@ -40,10 +49,11 @@ class SchedulerCache:
         return len(self._cluster.nodes)
 
     def node(self, name: str) -> NodeView | None:
-        return self._changed.get(name) or self._cluster.nodes.get(name)
+        """Return a node's present state without building a new view; None if it does not exist."""
+        return self._changed_nodes.get(name) or self._cluster.nodes.get(name)
 
     def update_node(self, node: NodeView) -> None:
-        self._changed[node.name] = node
+        self._changed_nodes[node.name] = node
 
     def set_snapshot(self, snapshot: Snapshot) -> None:
         self._cluster = self._cluster.with_snapshot(snapshot)

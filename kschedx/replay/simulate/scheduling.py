@@ -1,5 +1,10 @@
 """The simulated scheduling loop of kube-scheduler.
 
+`run` takes Pending pods from the queue, asks the scheduler's model for a `Decision` on each, and
+binds the pod or carries out its preemption. Where the real order depends on chance, such as between
+equally good nodes, `World.choose` picks an option; option 0 is the least favourable for the
+workloads under test (`World.watched`). Other simulations then try the other options.
+
 Upstream: pkg/scheduler/schedule_one.go (v1.35.4), ScheduleOne, handleSchedulingFailure;
 framework/preemption/preemption.go prepareCandidate.
 Differences: an attempt takes no time; binding never fails.
@@ -28,7 +33,8 @@ from kschedx.replay.simulate.world import World
 
 MAX_COMPETITORS: Final = 32
 """Maximum number of queued pods that are considered for the same freed room."""
-_ERROR = frozenset({"error"})
+_REJECTED_BY_ERROR = frozenset({"error"})
+"""Stands in for the names of the rejecting plugins if a pod fails without any."""
 
 
 def run(world: World) -> bool:
@@ -37,7 +43,9 @@ def run(world: World) -> bool:
     Return whether there was any such pod.
     """
     tried = False
+    # `busy_for` is a controller that gets to create its pod before the scheduler continues.
     while world.busy_for is None and not (world.stopped_because or world.is_cut_off()):
+        # For speed, pods that would only fail again are failed without a full attempt.
         world.queue.fail_while(partial(_plugins_if_skippable, world, {}), world.now)
         entries = world.queue.pop(world.now)
         if not entries:
@@ -47,25 +55,29 @@ def run(world: World) -> bool:
             entry = _choose_among_equals(world, entries[0])
             entries = (_choose_by_backoff(world, entry) if world.has_races else entry,)
         waiting = [live for entry in entries if (live := _pending_pod(world, entry)) is not None]
-        decisions = _session(world, [live.view for live in waiting])
+        decisions = _decide_together(world, [live.view for live in waiting])
         for entry in entries:
             live = _pending_pod(world, entry)
             if live is not None:
                 _apply_decision(world, decisions[live.key], entry, live)
-            elif entry.key in world.cache.waiting:
+            elif entry.key in world.cache.waiting:  # a new pod that has spec.nodeName already
                 _start_on_named_node(world, world.store.pods[entry.key])
         # Controllers may replace the victims and update their budgets before the next attempt.
-        preempts = any(each.preemption and each.preemption.nominated for each in decisions.values())
+        preempts = any(
+            decision.preemption and decision.preemption.nominated for decision in decisions.values()
+        )
         if preempts and world.keeps_first_order and world.queue.peek() and world.choose(2):
             break
     return tried
 
 
 def _decide(world: World, pod: PodView) -> Decision:
+    """Return the decision for one pod, reusing that of an earlier order of events if possible."""
     return world.shared(pod.key, lambda: world.decisions.decide(pod, world.cluster))
 
 
-def _session(world: World, pods: Sequence[PodView]) -> Mapping[str, Decision]:
+def _decide_together(world: World, pods: Sequence[PodView]) -> Mapping[str, Decision]:
+    """Return the decisions for pods that are tried together, by pod key. See also `_decide`."""
     keys = tuple([pod.key for pod in pods])
     return world.shared(keys, lambda: world.decisions.session(pods, world.cluster))
 
@@ -76,8 +88,8 @@ def _plugins_if_skippable(
     """Return the plugins that reject the pod, if the simulation can skip its scheduling attempt.
 
     An attempt can be skipped if it would fail without preempting anything. Return None for any
-    other attempt, and for pods of the workloads that the user asked about. `known` has the results
-    for the present state of the cluster, by equivalence key.
+    other attempt, and for pods of the workloads that the user asked about. `known` caches the
+    results for the present state of the cluster; pods that the scheduler treats alike share a key.
     """
     live = world.store.pods.get(pod.key)
     if live is None or live.node or live.view is not pod or world.is_cut_off():
@@ -98,67 +110,76 @@ def _choose_among_equals(world: World, entry: QueuedPod) -> QueuedPod:
     Normally `entry` comes first. Either may come first if both have the same priority and last
     failed at the same moment.
     """
-    other = world.queue.peek()
-    if (
-        other is None
-        or not world.changes
-        or (other.pod.priority, other.timestamp) != (entry.pod.priority, entry.timestamp)
-        or (other.attempts == 0 and other.timestamp == world.changes[-1][0])
-    ):
-        # New pods of changed workloads have the order in which these were written.
+    next_entry = world.queue.peek()
+    if next_entry is None or not world.changes:
         return entry
-    one = world.store.pods.get(entry.key)
-    another = world.store.pods.get(other.key)
-    if one is None or another is None or one.owner == another.owner:
+    if (next_entry.pod.priority, next_entry.timestamp) != (entry.pod.priority, entry.timestamp):
         return entry
-    if world.keeps_first_order and world.initial.has(one) and world.initial.has(another):
+    last_change_time, _ = world.changes[-1]
+    if next_entry.attempts == 0 and next_entry.timestamp == last_change_time:
+        # New pods of changed workloads have the order in which those workloads were applied.
         return entry
-    if world.watched.isdisjoint(map(world.store.workload_of, (one, another))):
+    first = world.store.pods.get(entry.key)
+    second = world.store.pods.get(next_entry.key)
+    # The order matters only between different controllers, one of which is under test.
+    if first is None or second is None or first.owner == second.owner:
         return entry
-    decisions = _session(world, (one.view, another.view))
+    if world.keeps_first_order and world.initial.has(first) and world.initial.has(second):
+        return entry
+    if world.watched.isdisjoint(map(world.store.workload_of, (first, second))):
+        return entry
+    decisions = _decide_together(world, (first.view, second.view))
     # If both fail, they come in any order again next time.
     if not any(map(_changes_something, decisions.values())) or world.choose(2) == 0:
         return entry
-    return world.queue.swap(entry, other)
+    return world.queue.swap(entry, next_entry)
 
 
 def _choose_by_backoff(world: World, entry: QueuedPod) -> QueuedPod:
-    """Choose which of the pods that could take freed room is tried first.
+    """Choose which pod is tried first: `entry`, or another queued pod that could take its room.
 
-    A pod that has failed before may be in back-off or not, and no snapshot tells. The last option
-    is a pod under test, of the group that lacks the fewest, which may become Ready with it.
+    A pod that has failed before may be in back-off or not, and no snapshot tells. The first option
+    is `entry`. The last one is the most favourable: a pod under test, from the LeaderWorkerSet
+    group that has the fewest queued pods, since that group is the closest to becoming Ready.
     """
 
-    def acts(queued: QueuedPod) -> bool:
+    def would_take_room(queued: QueuedPod) -> bool:
         return _changes_something(_decide(world, queued.pod))
 
     def group_of(queued: QueuedPod) -> str | None:
+        """Return the pod's group index ("" if it has none); None if it is not under test."""
         is_watched = world.store.pods[queued.key].owner in world.watched
         return queued.pod.pod.labels.get(GROUP_INDEX_LABEL, "") if is_watched else None
 
-    def may_lead(queued: QueuedPod) -> bool:
-        if entry.attempts == 1:  # a new pod has no back-off
-            return queued.attempts > 0 and queued.pod.priority >= entry.pod.priority
-        return queued.attempts > 0 or group_of(entry) is not None  # else see NEW_POD_OVERTAKES
+    def may_overtake(queued: QueuedPod) -> bool:
+        has_failed_before = queued.attempts > 0
+        if entry.attempts == 1:  # this is the first attempt of `entry`, so it has no back-off
+            return has_failed_before and queued.pod.priority >= entry.pod.priority
+        # A new pod that overtakes the pod of another workload is `Race.NEW_POD_OVERTAKES`.
+        return has_failed_before or group_of(entry) is not None
 
     due = list(islice(world.queue.due(), MAX_COMPETITORS))
     competitors = [entry]
     for due_pod in due:
         if (
-            may_lead(due_pod)
+            may_overtake(due_pod)
             and not any(_are_alike(due_pod, competitor) for competitor in competitors)
-            and acts(due_pod)
+            and would_take_room(due_pod)
         ):
             competitors.append(due_pod)
-    if len(competitors) == 1 or not acts(entry):
+    if len(competitors) == 1 or not would_take_room(entry):
         return entry
-    lacks = Counter(map(group_of, (entry, *due)))
-    competitors.sort(key=lambda queued: (group_of(queued) is not None, -lacks[group_of(queued)]))
-    first = (entry, *competitors)[world.choices.decide(Race.BACKOFF_DECIDES, len(competitors) + 1)]
-    return entry if first is entry else world.queue.swap(entry, first)
+    queued_by_group = Counter(map(group_of, (entry, *due)))
+    competitors.sort(
+        key=lambda queued: (group_of(queued) is not None, -queued_by_group[group_of(queued)])
+    )
+    options = (entry, *competitors)
+    winner = options[world.choices.decide(Race.BACKOFF_DECIDES, len(options))]
+    return entry if winner is entry else world.queue.swap(entry, winner)
 
 
 def _are_alike(one: QueuedPod, other: QueuedPod) -> bool:
+    """Return whether two pods are interchangeable replicas, with equal labels and specs."""
     first = one.pod.pod
     second = other.pod.pod
     return bool(first.labels) and first.labels == second.labels and first.spec == second.spec
@@ -170,6 +191,7 @@ def _changes_something(decision: Decision) -> bool:
 
 
 def _pending_pod(world: World, entry: QueuedPod) -> LivePod | None:
+    """Return the pod of a queue entry; None if the pod is gone, or has a node."""
     live = world.store.pods.get(entry.key)
     return None if live is None or live.node else live
 
@@ -180,16 +202,17 @@ def _apply_decision(world: World, decision: Decision, entry: QueuedPod, live: Li
         return
     if decision.unknown_reason:
         world.not_checked[live.key] = decision.unknown_reason
+        # It is unknown whether the pod fits. This simulation may be testing the case that it does.
         if node := other_pods.node_to_take(world, live):
             bind(world, live, node)
             return
-    is_busy = bool(world.evictions)
+    has_preempted_before = bool(world.evictions)
     live = _apply_preemption(world, live, decision.preemption)
-    if is_busy and decision.preemption and world.choices.lags():
+    if has_preempted_before and decision.preemption and world.choices.lags():
         # The pod is tried again before the scheduler's cache shows that its victims terminate.
         live = _apply_preemption(world, live, decision.preemption)
     record_failure(world, live, decision)
-    world.queue.fail(entry, live.view, decision.rejected_by or _ERROR, world.now)
+    world.queue.fail(entry, live.view, decision.rejected_by or _REJECTED_BY_ERROR, world.now)
 
 
 def _start_on_named_node(world: World, live: LivePod) -> None:
@@ -216,18 +239,21 @@ def _pick_node(world: World, live: LivePod, winners: tuple[str, ...]) -> str:
     """Choose one of the top-scoring nodes, which the real scheduler does at random."""
     if len(winners) == 1:
         return winners[0]
-    order = sorted(winners)
+    options = sorted(winners)
     if world.store.workload_of(live) not in world.watched:
-        # Least favourable: other pods take the nodes that were freed, the latest first, or added.
+        # It is least favourable if other pods take the room that the tested workloads need: first
+        # the most recently freed node, and then the nodes that were added for those workloads.
         freed = [event.node for event in world.events if event.code == "stopped"]
-        latest = {node: index for index, node in enumerate(freed)}
-        latest |= {n: 0 for n, (_, owners) in world.ordered_for.items() if owners & world.watched}
-        order.sort(key=lambda node: -latest.get(node, -1))
-    return order[world.choose(len(order))]
+        rank = {node: index for index, node in enumerate(freed)}
+        for node, (_, served_workloads) in world.ordered_for.items():
+            if served_workloads & world.watched:
+                rank[node] = 0
+        options.sort(key=lambda node: -rank.get(node, -1))
+    return options[world.choose(len(options))]
 
 
 def _apply_preemption(world: World, live: LivePod, preemption: Preemption | None) -> LivePod:
-    """Delete the victims of a preemption, and set the preempting pod's nominated node.
+    """Delete the victims of a preemption, and return the preempting pod with its nominated node.
 
     If preemption found no node, the pod's earlier nomination may be cleared instead.
     """
@@ -235,33 +261,37 @@ def _apply_preemption(world: World, live: LivePod, preemption: Preemption | None
         return live
     if not preemption.nominated:
         return live if preemption.stays_nominated else world.nominate(live, "")
+    # `nominated` has all nodes that are equally good for the preemption.
     node = preemption.nominated[world.choose(len(preemption.nominated))]
     candidate = preemption.candidates[node]
-    victims = tuple(victim.key for victim in candidate.victims)
+    victim_keys = tuple(victim.key for victim in candidate.victims)
     # A victim that terminates already loses nothing, and one that is starting serves no budget.
-    stops = [live for live in map(world.store.pods.get, victims) if live and not live.terminating]
-    serving = (each for each in stops if each.ready or world.initial.has_on_node(each))
-    budgets = sorted({key for each in serving for key in candidate.violated.get(each.key, ())})
-    ties = (preemption.candidates[name] for name in preemption.nominated)
-    equals = {pod.key for each in ties for pod in (*each.victims, *each.equivalent_pods)}
+    stopped = [pod for pod in map(world.store.pods.get, victim_keys) if pod and not pod.terminating]
+    serving = (pod for pod in stopped if pod.ready or world.initial.has_on_node(pod))
+    budgets = sorted({key for pod in serving for key in candidate.violated.get(pod.key, ())})
+    equally_good = (preemption.candidates[name] for name in preemption.nominated)
+    possible_victims = {
+        pod.key for option in equally_good for pod in (*option.victims, *option.equivalent_pods)
+    }
     world.record(
         "preempts",
         live,
         node,
-        victims=victims,
-        stops=tuple(stops),
-        equals=frozenset(equals),
+        victims=victim_keys,
+        stops=tuple(stopped),
+        equals=frozenset(possible_victims),
         violations=candidate.violations,
         budgets=tuple(budgets),
     )
     world.evictions[live.key, live.uid, node] += 1
     live = world.nominate(live, node)
-    for victim in victims:
-        world.delete(victim, why=Deleted.PREEMPTED.of(live.key), by=Disruption.PREEMPTED)
-    for other in displaced_nominees(live.view, node, world.cluster):
-        if other.key in world.store.pods:
-            world.nominate(world.store.pods[other.key], "")
-            world.queue.requeue(other.key, world.now)
+    for victim_key in victim_keys:
+        world.delete(victim_key, why=Deleted.PREEMPTED.of(live.key), by=Disruption.PREEMPTED)
+    # Pods of lower priority that were nominated for this node lose their nomination.
+    for nominee in displaced_nominees(live.view, node, world.cluster):
+        if nominee.key in world.store.pods:
+            world.nominate(world.store.pods[nominee.key], "")
+            world.queue.requeue(nominee.key, world.now)
     return live
 
 
@@ -272,9 +302,9 @@ def why_pending(world: World, live: LivePod) -> str:
     """
     if event := world.last_failures.get(live.key):
         return format_rejection(event.facts["causes"], event.facts["nodes"])
-    held = world.scheduler.hold_verdict(live.view, world.cluster)
-    if held is not None and held.causes:
-        return held.causes[0].sentence()
+    hold_reason = world.scheduler.hold_verdict(live.view, world.cluster)
+    if hold_reason is not None and hold_reason.causes:
+        return hold_reason.causes[0].sentence()
     if not world.scheduler.serves(live.view):
         return NOT_TRIED
     decision = world.decisions.session([live.view], world.cluster)[live.key]

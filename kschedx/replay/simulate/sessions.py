@@ -1,4 +1,10 @@
-"""The simulated sessions of a batch scheduler, such as Volcano."""
+"""Runs a batch scheduler, such as Volcano, within a simulation.
+
+A batch scheduler does not try one pod at a time. About once a second it runs a session, in which it
+decides on all its Pending pods together, so that a group of pods starts as a whole or not at all.
+This module plans those sessions, and applies their bindings and evictions to the simulated cluster.
+The pods under test are those of the workloads that the user asked about, and all new pods.
+"""
 
 from typing import Final
 
@@ -17,7 +23,8 @@ from kschedx.replay.simulate.scheduling import bind, record_failure
 from kschedx.replay.simulate.world import World
 
 _BINDING: Final = "Binding"
-_STARTED: Final = (_BINDING, "Bound", "Running", "Succeeded")
+_STARTED_STATUSES: Final = (_BINDING, "Bound", "Running", "Succeeded")
+"""The task statuses in Volcano that count towards a PodGroup's `minMember`."""
 
 
 class Sessions:
@@ -31,9 +38,10 @@ class Sessions:
     def __init__(self, world: World, scheduler: Scheduler) -> None:
         self._world = world
         self._scheduler = scheduler
-        self._seen: Seconds | None = None
+        self._last_seen_change: Seconds | None = None
         """Time of the latest pod change that a session has taken into account."""
-        self._due: Seconds | None = None
+        self._next_session_at: Seconds | None = None
+        """Time of the next session; None if none is planned."""
 
     def next_at(self) -> Seconds | None:
         """Return when the next scheduling session begins, or None if no session is needed.
@@ -42,16 +50,18 @@ class Sessions:
         affect the pods that the simulation is testing.
         """
         world = self._world
-        if self._due is None and world.pods_changed_at != self._seen:
-            self._seen = world.pods_changed_at
+        if self._next_session_at is None and world.pods_changed_at != self._last_seen_change:
+            self._last_seen_change = world.pods_changed_at
             waiting = self._waiting()
             if waiting and self._is_relevant(waiting):
                 # Pods that have waited from the start may get the room before a replacement exists.
-                matters = any(live.key in world.initial.store.pods for live in waiting)
-                self._due = world.now + (world.choose(2) if matters else 1)
-        return self._due
+                # For them, both are tried: a session right now, and one in a second.
+                has_old_pod = any(live.key in world.initial.store.pods for live in waiting)
+                self._next_session_at = world.now + (world.choose(2) if has_old_pod else 1)
+        return self._next_session_at
 
     def _waiting(self) -> list[LivePod]:
+        """Return this scheduler's Pending pods, except those that the simulation holds back."""
         world = self._world
         return [
             world.store.pods[key]
@@ -83,9 +93,10 @@ class Sessions:
     def run(self) -> None:
         """Run one session over this scheduler's pending pods, and apply its decisions."""
         world = self._world
-        self._due, self._seen = None, world.pods_changed_at
+        self._next_session_at = None
+        self._last_seen_change = world.pods_changed_at
         unread = unread_kinds(world.snapshot)
-        if unread:
+        if unread:  # without the scheduler's own objects, such as its queues, nothing is known
             unknown_reason = Unknown.KINDS_NOT_READ.of(join_names(unread))
             under_test = (live.key for live in self._waiting() if self._is_under_test(live))
             world.not_checked |= dict.fromkeys(under_test, unknown_reason)
@@ -100,6 +111,7 @@ class Sessions:
                 world.not_checked[live.key] = unknown_reason
             if not decision.winners:
                 record_failure(world, live, decision)
+        # A session has one batch of bindings and evictions, which its attempts share.
         batch = next(
             (attempt.batch for attempt in attempts.values() if attempt.batch is not None), None
         )
@@ -125,12 +137,13 @@ def _next_phase(group: Group) -> str:
 
     The real scheduler writes this phase in its next session.
     """
-    started = sum(member.status in _STARTED for member in group.members)
-    starts = any(member.status == _BINDING for member in group.members)
-    return "Running" if starts and started >= group.min_member else group.phase
+    started_count = sum(member.status in _STARTED_STATUSES for member in group.members)
+    has_new_binding = any(member.status == _BINDING for member in group.members)
+    return "Running" if has_new_binding and started_count >= group.min_member else group.phase
 
 
 def _apply_batch(world: World, batch: Batch) -> None:
+    """Apply the result of a session: update the PodGroups, bind pods, and evict victims."""
     groups = world.snapshot.all(PodGroup)
     phases = {key: _next_phase(group) for key, group in batch.groups.items()}
     world.set_objects(
@@ -141,11 +154,12 @@ def _apply_batch(world: World, batch: Batch) -> None:
     for key, node in batch.binds.items():
         bind(world, world.store.pods[key], node)
     group_of = {member.pod: key for key, group in batch.groups.items() for member in group.members}
-    pairs = {
+    # Replacements of evicted pods may evict in turn, without end. To detect that, the simulation
+    # counts how often one group evicts another. The "" fills the place of a pod's uid in the key.
+    group_pairs = {
         (group_of[eviction.for_pod], "", group_of[eviction.pod]) for eviction in batch.evictions
     }
-    # Successors of evicted pods may evict in turn: then the run never settles.
-    world.evictions.update(sorted(pairs))
+    world.evictions.update(sorted(group_pairs))
     for eviction in batch.evictions:
         why = Deleted.EVICTED_FOR.of(eviction.reason, eviction.for_pod)
         world.delete(eviction.pod, why=why, by=Disruption.PREEMPTED)

@@ -1,4 +1,9 @@
-"""Simulation: the event loop that runs controllers, scheduler and kubelets until all are idle.
+"""The event loop that runs controllers, scheduler and kubelets until all are idle.
+
+The loop changes a `World`, the state of the simulated cluster. It lets all components react without
+advancing the clock, and then jumps to the next planned event, such as a pod that stops. The
+workloads under test (`World.watched`) are those that the user has changed or asked about. A
+simulation that would never end is stopped, and sets `World.settled` to False.
 
 After each event, the scheduler goes first: it retries the pending pods that the event may have
 helped. Then the controllers act. So when a pod stops, the scheduler sees the free resources before
@@ -106,8 +111,9 @@ class Simulation:
         if world.autoscaling is not None:
             self.autoscaler = AutoscalerLoop(world, world.autoscaling)
         self._sessions: dict[str, Sessions] = {}
+        """The batch schedulers that are in use, such as Volcano, by name."""
         self.operators: Callable[[], bool] = lambda: False
-        """Lets operators react once all other controllers are idle; returns whether any did."""
+        """A hook that lets operators react when all else is idle, and returns whether any did."""
 
     def start(self, is_late: Callable[[PodView], bool] | None = None) -> None:
         """Initialize the scheduling queue and the kubelets with their state in the snapshot.
@@ -128,6 +134,7 @@ class Simulation:
         for live in world.initial.starting_or_stopping:
             self._resume(live)
         scheduling.run(world)
+        # The first attempts stand for those that the real scheduler has made long before.
         world.queue.expire_backoffs()
         world.events_at_start = len(world.events)
 
@@ -160,9 +167,11 @@ class Simulation:
         world = self.world
         timing = self.world.timing
         if live.terminating:
-            due = world.initial.calendar.seconds(live.pod.metadata.deletion_timestamp)
-            overdue = due is not None and world.initial.calendar.known and due < -_OVERDUE_SECONDS
-            if live.pod.holding_finalizers or overdue:
+            calendar = world.initial.calendar
+            deadline = calendar.seconds(live.pod.metadata.deletion_timestamp)
+            # Only a snapshot that records when it was taken can show that a pod is overdue.
+            is_overdue = deadline is not None and calendar.known and deadline < -_OVERDUE_SECONDS
+            if live.pod.holding_finalizers or is_overdue:
                 world.store.pods.put(replace(live, stuck=True))
             elif live.terminal:
                 world.event_queue.add(timing.gone_seconds, GONE, live.key, live.uid)
@@ -175,15 +184,16 @@ class Simulation:
         """Apply the changed workloads in order, as kubectl does, and mark them as under test."""
         world = self.world
         world.changes.append((world.now, len(world.events)))
-        for item in workloads:
-            owner = Owner.of(item)
+        for workload in workloads:
+            owner = Owner.of(workload)
             world.watched.add(owner)
-            world.set_workload(item)
+            world.set_workload(workload)
             world.dirty[owner] = None
-            # Its ReplicaSet may still lack a refused pod. An operator's may not have been read.
+            # Sync the ReplicaSet with this template too, as it may still lack a refused pod. For an
+            # operator's workload, these are its pods' direct owners, which may not have been read.
             for replica_set in world.store.replica_sets_of(owner):
                 stored = world.store.workloads.get(replica_set)
-                if stored is not None and without_hash(stored.template) == item.template:
+                if stored is not None and without_hash(stored.template) == workload.template:
                     world.dirty[replica_set] = None
             reconcile(world)
         world.last_change = world.now
@@ -206,19 +216,22 @@ class Simulation:
         _doubt_resizes(self.world)
 
     def _run_events(self, until: Callable[[], bool] | None) -> None:
-        pods = sum(map(self.world.store.count_pods_of_workload, self.world.watched))
-        for _ in range(MAX_EVENTS + _EVENTS_PER_POD * pods):
+        tested_pods = sum(map(self.world.store.count_pods_of_workload, self.world.watched))
+        for _ in range(MAX_EVENTS + _EVENTS_PER_POD * tested_pods):
             self._settle()
             if until is not None and until():
                 return
-            evictions = max(self.world.evictions.values(), default=0)
-            ordered = self.autoscaler.nodes_ordered if self.autoscaler is not None else 0
-            if evictions > MAX_REPEATED_EVICTIONS or ordered > MAX_ADDED_NODES + pods:
+            most_repeated_evictions = max(self.world.evictions.values(), default=0)
+            ordered_nodes = self.autoscaler.nodes_ordered if self.autoscaler is not None else 0
+            if (
+                most_repeated_evictions > MAX_REPEATED_EVICTIONS
+                or ordered_nodes > MAX_ADDED_NODES + tested_pods
+            ):
                 self.world.settled = False
-            at = self._next_event_at(ignore_idle_limit=until is not None)
-            if at is None or not self.world.settled or self.world.stopped_because:
+            next_event_at = self._next_event_at(ignore_idle_limit=until is not None)
+            if next_event_at is None or not self.world.settled or self.world.stopped_because:
                 return
-            self._advance(at)
+            self._advance(next_event_at)
         self.world.settled = False
 
     def _settle(self) -> None:
@@ -238,42 +251,55 @@ class Simulation:
         self.world.settled = False
 
     def _next_event_at(self, *, ignore_idle_limit: bool) -> Seconds | None:
+        """Return the time of the next event, scheduling retry or session; None to end the run.
+
+        The run also ends if the cluster would be unchanged for more than `Timing.still_seconds` by
+        then, unless `ignore_idle_limit` is set.
+        """
         world = self.world
         times = [world.event_queue.next_at(), world.queue.next_event_at(world.pods_changed_at)]
         times += [sessions.next_at() for sessions in self._sessions_in_use()]
         due_times = [time for time in times if time is not None]
         if not due_times:
             return None
-        at = max(min(due_times), world.now)
-        still = None if ignore_idle_limit else world.timing.still_seconds
-        return None if still is not None and at > world.last_change + still else at
+        next_time = max(min(due_times), world.now)
+        idle_limit = None if ignore_idle_limit else world.timing.still_seconds
+        if idle_limit is not None and next_time > world.last_change + idle_limit:
+            return None
+        return next_time
 
-    def _swaps(self, first: PlannedEvent, second: PlannedEvent) -> bool:
+    def _choose_to_swap(self, first: PlannedEvent, second: PlannedEvent) -> bool:
         """Choose whether the second of two simultaneous events goes first, where that matters."""
         world = self.world
         if first.code != GONE:
+            # The order in which pods stop matters only if a Pending pod can take their room.
             return first.code == STOPPED and bool(world.cache.waiting) and world.choose(2) == 1
-        one, other = (world.store.pods.get(event.subject) for event in (first, second))
-        if one is None or other is None or one.owner != other.owner:
+        # The order of removals matters for numbered pods, as each is recreated once it is gone.
+        first_pod = world.store.pods.get(first.subject)
+        second_pod = world.store.pods.get(second.subject)
+        if first_pod is None or second_pod is None or first_pod.owner != second_pod.owner:
             return False
-        item = world.store.workloads.get(one.owner) if one.owner else None
-        is_numbered = item is not None and item.has_ordinals
-        return is_numbered and world.happens(Race.HIGHEST_FIRST, one.owner)
+        workload = world.store.workloads.get(first_pod.owner) if first_pod.owner else None
+        is_numbered = workload is not None and workload.has_ordinals
+        return is_numbered and world.happens(Race.HIGHEST_FIRST, first_pod.owner)
 
     def _sessions_in_use(self) -> Iterable[Sessions]:
         """Return the sessions of each batch scheduler for which a pod has waited."""
         world = self.world
         for name in world.batch_schedulers:
             if name in world.cache.scheduler_names and name not in self._sessions:
+                # Imported here, because most clusters have no batch scheduler.
                 from kschedx.replay.simulate.sessions import Sessions
 
                 self._sessions[name] = Sessions(world, world.batch_schedulers[name])
         return self._sessions.values()
 
     def _advance(self, at: Seconds) -> None:
+        """Move the clock to the time `at`, and handle one event, or the schedulers' timers."""
         world = self.world
         due = world.event_queue.next_at()
         if due is None or due > at:
+            # No planned event is due, so a scheduler wants to retry pods or to begin a session.
             world.now = at
             world.queue.advance(at)
             for sessions in self._sessions_in_use():
@@ -281,7 +307,7 @@ class Simulation:
                 if begins is not None and begins <= at:
                     sessions.run()
             return
-        event = world.event_queue.pop(self._swaps)
+        event = world.event_queue.pop(self._choose_to_swap)
         world.now = max(world.now, event.at)
         code = event.code
         subject = event.subject
@@ -292,10 +318,11 @@ class Simulation:
         elif code == ARRIVES:
             world.create_bare_pod(subject)
         elif code in (AUTOSCALER, CLIENT, EVICTION):
-            subject()
+            subject()  # the subject of these events is a function
         else:
             kubelet.handle_event(world, code, subject, uid)
         if code == GONE and world.busy_for is not None:
+            # The scheduler has paused so that this controller can replace its pod first.
             reconcile(world)
             world.busy_for = None
 
@@ -308,9 +335,9 @@ def _doubt_resizes(world: World) -> None:
     """
     if not world.server.enabled(RESIZE_PREEMPTION):
         return
-    left = {event.node for event in world.events if event.code == "gone"}
-    for node in filter(None, map(world.cluster.nodes.get, sorted(left))):
-        lowest = min((view.priority for view in node.pods), default=0)
+    nodes_that_lost_pods = {event.node for event in world.events if event.code == "gone"}
+    for node in filter(None, map(world.cluster.nodes.get, sorted(nodes_that_lost_pods))):
+        lowest_priority = min((view.priority for view in node.pods), default=0)
         for view in node.pods:
-            if view.priority > lowest and resize_may_evict(view.pod, world.server):
+            if view.priority > lowest_priority and resize_may_evict(view.pod, world.server):
                 world.not_checked[view.key] = Unknown.DEFERRED_RESIZE.of()

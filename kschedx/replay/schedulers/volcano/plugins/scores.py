@@ -1,4 +1,8 @@
-"""The plugins that score nodes: nodeorder, with kube-scheduler's score plugins, and binpack.
+"""Volcano's plugins that score nodes: nodeorder and binpack.
+
+When a task (Volcano's word for a pod) fits several nodes, these scores decide which node it gets.
+nodeorder runs kube-scheduler's score plugins with Volcano's own weights, and binpack prefers the
+fullest node. The base class `VolcanoPlugin` documents the methods that the plugins override.
 
 Upstream: pkg/scheduler/plugins/nodeorder/nodeorder.go, binpack/binpack.go (v1.15), with the scores
 of Kubernetes 1.36.
@@ -59,6 +63,16 @@ _BATCH_SCORES: Final[_Scores] = (
 """Score plugins whose result for a node also depends on the other nodes."""
 
 
+def _enabled_plugins(table: _Scores, arguments: Arguments) -> list[tuple[int, ScorePlugin]]:
+    """Return (weight, plugin) for each plugin in `table` whose configured weight is not 0."""
+    plugins: list[tuple[int, ScorePlugin]] = []
+    for argument_name, default_weight, plugin in table:
+        weight = arguments.integer(argument_name, default_weight)
+        if weight:
+            plugins.append((weight, plugin))
+    return plugins
+
+
 class NodeOrder(VolcanoPlugin):
     """The plugin that scores nodes with kube-scheduler's score plugins and its own weights."""
 
@@ -66,70 +80,71 @@ class NodeOrder(VolcanoPlugin):
 
     def __init__(self, arguments: Arguments, world: SessionState) -> None:
         super().__init__(arguments, world)
-
-        def with_weights(scores: _Scores) -> list[tuple[int, ScorePlugin]]:
-            found = ((arguments.integer(key, weight), plugin) for key, weight, plugin in scores)
-            return [(weight, plugin) for weight, plugin in found if weight]
-
-        self._of_node = with_weights(_NODE_SCORES)
-        self._compared = with_weights(_BATCH_SCORES)
+        self._node_plugins = _enabled_plugins(_NODE_SCORES, arguments)
+        self._batch_plugins = _enabled_plugins(_BATCH_SCORES, arguments)
         self._states: dict[str, tuple[Any, ...]] = {}
         """The prepared state of each per-node score plugin, by task UID."""
-        self._images: dict[Hashable, Any] = {}
+        self._image_states: dict[Hashable, Any] = {}
         """A cache of ImageLocality states, which are slow to prepare, keyed by a pod's images."""
-        self._of_all = 0.0
+        self._base_score = 0.0
         """The constant TaintToleration score of all nodes if none has a PreferNoSchedule taint.
 
         It is 0 if some node has such a taint. The plugin then scores each node.
         """
-        if not any(
+        has_soft_taint = any(
             taint.effect == PREFER_NO_SCHEDULE
             for node in world.nodes.values()
             for taint in node.view.node.spec.taints
-        ):
-            taints = [
-                weighted for weighted in self._compared if isinstance(weighted[1], TaintToleration)
-            ]
-            self._compared = [weighted for weighted in self._compared if weighted not in taints]
-            self._of_all = float(sum(weight * MAX_NODE_SCORE for weight, _ in taints))
+        )
+        if not has_soft_taint:
+            # TaintToleration would give every node the highest score, so it need not run.
+            remaining_plugins: list[tuple[int, ScorePlugin]] = []
+            for weight, plugin in self._batch_plugins:
+                if isinstance(plugin, TaintToleration):
+                    self._base_score += weight * MAX_NODE_SCORE
+                else:
+                    remaining_plugins.append((weight, plugin))
+            self._batch_plugins = remaining_plugins
 
     def _prepare(self, task: Task) -> tuple[Any, ...]:
+        """Return each per-node plugin's state for the task; None for a plugin that skips it."""
         states = self._states.get(task.uid)
         if states is None:
             states = self._states[task.uid] = tuple(
-                self._images_of(task, plugin)
+                self._image_state_for(task, plugin)
                 if isinstance(plugin, ImageLocality)
                 else plugin.prepare_score(task.view, self.world.kube, ())
-                for _, plugin in self._of_node
+                for _, plugin in self._node_plugins
             )
         return states
 
-    def _images_of(self, task: Task, plugin: ImageLocality) -> Any:
+    def _image_state_for(self, task: Task, plugin: ImageLocality) -> Any:
         """Return the ImageLocality state for a task. Tasks with equal images share one object."""
-        names = images_of(task.view.pod)
-        if names not in self._images:
-            self._images[names] = plugin.prepare_score(task.view, self.world.kube, ())
-        return self._images[names]
+        images = images_of(task.view.pod)
+        if images not in self._image_states:
+            self._image_states[images] = plugin.prepare_score(task.view, self.world.kube, ())
+        return self._image_states[images]
 
     def shape(self, task: Task) -> Hashable | None:
+        """Return a cache key: tasks with equal plugin states get equal scores on a node."""
         return self._prepare(task)
 
     def node_order(self, task: Task, node: NodeInfo) -> float:
         view = self.world.kube.nodes[node.name]
-        return float(
-            sum(
-                weight * plugin.score(state, view)
-                for (weight, plugin), state in zip(self._of_node, self._prepare(task), strict=True)
-                if state is not None
-            )
-        )
+        total = 0
+        for (weight, plugin), state in zip(self._node_plugins, self._prepare(task), strict=True):
+            if state is not None:
+                total += weight * plugin.score(state, view)
+        return float(total)
 
     def uniform_score(self, task: Task) -> float | None:
+        """Return the batch score that every node gets; None if a plugin may tell nodes apart."""
         states = (
-            plugin.prepare_score(task.view, self.world.kube, ()) for _, plugin in self._compared
+            plugin.prepare_score(task.view, self.world.kube, ())
+            for _, plugin in self._batch_plugins
         )
         try:
-            return self._of_all if all(state is None for state in states) else None
+            return self._base_score if all(state is None for state in states) else None
         except CycleError:
             return None
 
@@ -137,13 +152,13 @@ class NodeOrder(VolcanoPlugin):
         kube = self.world.kube
         views = [kube.nodes[node.name] for node in nodes]
         names = [node.name for node in nodes]
-        total = dict.fromkeys(names, self._of_all)
-        for weight, plugin in self._compared:
+        total = dict.fromkeys(names, self._base_score)
+        for weight, plugin in self._batch_plugins:
             state = plugin.prepare_score(task.view, kube, views)
             if state is None:
                 continue
-            raw = {view.name: plugin.score(state, view) for view in views}
-            for name, score in plugin.normalize(state, raw).items():
+            raw_scores = {view.name: plugin.score(state, view) for view in views}
+            for name, score in plugin.normalize(state, raw_scores).items():
                 total[name] += score * weight
         return total
 
@@ -155,29 +170,34 @@ class Binpack(VolcanoPlugin):
 
     def __init__(self, arguments: Arguments, world: SessionState) -> None:
         super().__init__(arguments, world)
-        self._weight = arguments.integer("binpack.weight", 1)
-        named = (part.strip() for part in arguments.text("binpack.resources").split(","))
-        keys = {name: f"binpack.resources.{name}" for name in named if name}
-        keys |= {CPU: "binpack.cpu", MEMORY: "binpack.memory"}
-        weights = {name: arguments.integer(key, 1) for name, key in keys.items()}
-        self._weights = {name: weight if weight >= 0 else 1 for name, weight in weights.items()}
+        self._plugin_weight = arguments.integer("binpack.weight", 1)
+        extra_resources = (part.strip() for part in arguments.text("binpack.resources").split(","))
+        argument_names = {name: f"binpack.resources.{name}" for name in extra_resources if name}
+        argument_names |= {CPU: "binpack.cpu", MEMORY: "binpack.memory"}
+        self._resource_weights: dict[str, int] = {}
+        for resource, argument_name in argument_names.items():
+            weight = arguments.integer(argument_name, 1)
+            # Volcano replaces a negative weight with the default.
+            self._resource_weights[resource] = weight if weight >= 0 else 1
 
     def shape(self, task: Task) -> Hashable | None:
+        """Return one cache key for all tasks, as only a task's requests affect its score."""
         return ()
 
     def node_order(self, task: Task, node: NodeInfo) -> float:
+        """Score the node by the weighted mean of how full its resources would be with the task."""
         score = 0.0
-        weights = 0
-        for name, asked in task.request.items():
-            weight = self._weights.get(name)
-            if not asked or weight is None:
+        total_weight = 0
+        for resource, requested in task.request.items():
+            weight = self._resource_weights.get(resource)
+            if not requested or weight is None:
                 continue
-            weights += weight
-            capacity = node.allocatable.get(name)
+            total_weight += weight
+            capacity = node.allocatable.get(resource)
             if capacity == 0 or weight == 0:
                 continue
-            then = node.used.get(name) + asked
-            if then > capacity:
+            used_with_task = node.used.get(resource) + requested
+            if used_with_task > capacity:
                 return 0.0
-            score += then * weight / capacity
-        return score / weights * MAX_NODE_SCORE * self._weight if weights else 0.0
+            score += used_with_task * weight / capacity
+        return score / total_weight * MAX_NODE_SCORE * self._plugin_weight if total_weight else 0.0
