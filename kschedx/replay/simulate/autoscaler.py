@@ -412,9 +412,10 @@ class AutoscalerLoop:
 
         Most clusters have such a pod, and without this check every scan would plan for it in vain.
         """
-        return self._world.shared((AUTOSCALER, pod.key), partial(self._compute_may_add_for, pod))
+        return self._world.shared((AUTOSCALER, pod.key), partial(self._has_chance, pod))
 
-    def _compute_may_add_for(self, pod: Pod) -> bool:
+    def _has_chance(self, pod: Pod) -> bool:
+        """Compute the result of `_may_add_for`, from cached answers where they still hold."""
         if self._was_hopeless(pod):
             return False
         eligibility = self._current_eligibility()
