@@ -103,7 +103,7 @@ def work(part, on_progress):
         time.sleep(0.01)
 
 processes._processors = lambda: 2
-processes.spread(work, ["here", "in a copy"], print)
+processes.map_in_processes(work, ["here", "in a copy"], print)
 """
     ended = subprocess.run([sys.executable, "-c", program], stdout=subprocess.PIPE, timeout=30)
 

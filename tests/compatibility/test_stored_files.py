@@ -10,7 +10,7 @@ import msgspec
 import pytest
 
 from kschedx.cli.main import run
-from kschedx.model.api.pod import _PART_OF_READY
+from kschedx.model.api.pod import _IMPLIED_BY_READY
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.ecosystem.tool_options import ARGO_CD_FORCE
 from kschedx.model.snapshot.admission.object_options import ObjectOptions
@@ -76,7 +76,7 @@ def as_rules_read_it(item: Any) -> Any:
             del driver["nodeID"]
     conditions = item["status"].get("conditions", []) if item["kind"] == "Pod" else []
     if any((each["type"], each["status"]) == ("Ready", "True") for each in conditions):
-        conditions[:] = [each for each in conditions if each["type"] not in _PART_OF_READY]
+        conditions[:] = [each for each in conditions if each["type"] not in _IMPLIED_BY_READY]
     return item
 
 

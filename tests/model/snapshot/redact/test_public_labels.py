@@ -113,7 +113,7 @@ QUALIFIED_KEY = re.compile(r"[a-z0-9-]+(\.[a-z0-9-]+)+/[\w.-]*\w(=[\w.-]+)?")
 NOT_KEPT = {
     "SYNC_OPTIONS": "an annotation, not a label",
     "INHERITED": "an annotation of rendered manifests",
-    "Option.key": "annotations of manifests, or options that a snapshot stores by their codes",
+    "ToolOption.key": "annotations of manifests, or options that a snapshot stores by their codes",
     "KEDA": "an annotation that a fix sets, and that kschedx does not read",
     "ADDRESS_LIMITED_LABELS": "prefixes, after which a user's own words may follow",
     "Provider.unknown_labels": "prefixes",
