@@ -154,7 +154,7 @@ QUESTIONS: Final[dict[str, tuple[str, ...]]] = {
     "deployment web -n shop": ("no-pending-pod", "Deployment shop/web"),
     "pvc/data": ("class-missing", "StorageClass gone", "warning PersistentVolumeClaim shop/data"),
     "node/worker": ("no-pending-pod", "4 pods"),
-    "pdb/front": ("no-pending-pod", "0 disruptions"),
+    "pdb/front": ("no-pending-pod", "allows no eviction"),
     "ns/cron": ("pod-too-large", "3 pods cron/report"),
 }
 """For each question a diagnosis, some words of the screen, and all leads."""

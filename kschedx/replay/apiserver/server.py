@@ -360,7 +360,9 @@ class Server:
         question = replace(question, verb="create") if write.name in self.deleted else question
         if (answer := (self.first.dry_runs or {}).get(question.key)) is None:
             return replace(write, dry_run=DryRunResult(question=question))
-        admissions = Admission(self.first, self.release), Admission(self.snapshot, self.release)
+        # The server has not seen the edits of a fix, such as a higher maximum of a LimitRange.
+        as_asked = self.first.as_read or self.first
+        admissions = Admission(as_asked, self.release), Admission(self.snapshot, self.release)
         earlier = self._earlier_steps(write, proposal, answer.of_object)
         return with_answer(write, question, answer, earlier, admissions)
 
