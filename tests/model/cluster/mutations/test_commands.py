@@ -128,7 +128,7 @@ def test_rollout_that_an_autoscaler_blocks_is_offered_a_cap(answer):
 
     code, text = answer(objects, "simulate-upgrade deploy/web -n shop")
 
-    assert (code, text.count("VerticalPodAutoscaler web raises")) == (1, 1)
+    assert (code, text.count("VerticalPodAutoscaler web raises container")) == (1, 1)
     assert "instead of" not in text
     assert "Cap the cpu of container app at" in text
 
