@@ -1,4 +1,10 @@
-"""Starts: what the templates of new pods say about their start, in one simulation."""
+"""Tells the simulated kubelet whether a new pod can start, and how long its probes wait.
+
+A simulated change, such as `kubectl apply`, can create pods that get a node but never become Ready,
+for example because a Secret is missing. Such a reason is a `StartObstacle`. A certain obstacle
+stops the pod in the simulation. With an uncertain one, the pod starts, and the obstacle is kept as
+a doubt that the answer can mention.
+"""
 
 from collections.abc import Hashable
 
@@ -20,83 +26,119 @@ from kschedx.replay.simulate.store import ObjectStore
 
 
 class Starts:
-    """The obstacles, doubts and delays of new pods. Each is found once for a template."""
+    """The start obstacles and probe delays of the new pods in one simulation.
+
+    The results are cached, because all pods of one template have the same ones.
+    """
 
     def __init__(self, initial: InitialState, store: ObjectStore) -> None:
         self._initial = initial
         self._store = store
-        self._found: dict[Hashable, tuple[Snapshot, list[StartObstacle]]] = {}
-        self._doubted: dict[Owner, PodStart] = {}
+        self._obstacle_cache: dict[Hashable, tuple[Snapshot, list[StartObstacle]]] = {}
+        """For each template, the cluster in which it was last checked, and the obstacles there."""
+        self._checks_with_doubts: dict[Owner, PodStart] = {}
+        """For each workload in `doubts`, the check that can be repeated to settle the doubt."""
         self.created_accounts: set[str] = set()
+        """The keys of the ServiceAccounts that the simulated change has written."""
         self.doubts: dict[Owner, StartObstacle] = {}
-        """Why the pods of a workload, which start in the simulation, may not in the cluster."""
+        """Why the pods of a workload, which start in the simulation, may not start for real."""
 
     def delay_of(self, live: LivePod) -> int:
-        """Return the seconds before a pod's probes begin."""
-        source = self._source(live)
+        """Return the longest initialDelaySeconds of the pod's startup and readiness probes."""
+        source = self._source_of_settings(live)
         delays = self._initial.start_delays
-        key = source.metadata.annotations.get(START) or _owner_of(live, self._store)
+        key = source.metadata.annotations.get(START) or _workload_or_pod(live, self._store)
         if key not in delays:
             settings = start_settings_of(source, self._initial.snapshot)
             delays[key] = settings.delay_seconds if settings else 0
         return delays[key]
 
     def obstacle_of(self, live: LivePod, node: Node, cluster: Snapshot) -> StartObstacle | None:
-        """Return what certainly keeps a pod from becoming Ready, and note what only may."""
-        owner = _owner_of(live, self._store)
-        source = self._source(live)
-        stored = self._initial.store.workloads.get(owner)
-        is_as_stored = source is stored and self._store.workloads.get(owner) is stored
-        if is_as_stored and not (cluster.read_keys or self.has_changed(cluster)):
+        """Return what certainly keeps a pod on `node` from becoming Ready; None if nothing does.
+
+        An uncertain obstacle is added to `doubts`. `cluster` has the objects at this moment of the
+        simulation.
+        """
+        owner = _workload_or_pod(live, self._store)
+        source = self._source_of_settings(live)
+        original = self._initial.store.workloads.get(owner)
+        is_workload_unchanged = source is original and self._store.workloads.get(owner) is original
+        # The pods of an unchanged workload are assumed to start, unless the objects that they
+        # refer to have changed, or the keys of those objects were read (--read-keys).
+        if is_workload_unchanged and not (cluster.read_keys or self.has_changed(cluster)):
             return None
-        systems = frozenset(filter(None, [node.labels.get(OS_LABEL)]))
-        start = PodStart(source, live.pod.spec, stored, cluster, systems)
-        marks = source.metadata.annotations
-        images = (c.image for c in live.pod.spec.containers)
-        key = (
+
+        operating_systems = frozenset(filter(None, [node.labels.get(OS_LABEL)]))
+        check = PodStart(source, live.pod.spec, original, cluster, operating_systems)
+        annotations = source.metadata.annotations
+        images = (container.image for container in live.pod.spec.containers)
+        template_key = (
             live.owner or owner,
             live.revision,
-            marks.get(START),
-            marks.get(REQUIRES),
-            systems,
+            annotations.get(START),
+            annotations.get(REQUIRES),
+            operating_systems,
             *images,
         )
-        if key not in self._found or _differ(self._found[key][0], cluster):
-            lost = lost_account(source, self._initial.snapshot, cluster, self.created_accounts)
-            self._found[key] = (cluster, [*lost, *start.obstacles()])
-        for obstacle in self._found[key][1]:
-            # A placeholder must not hide what goes wrong once a pipeline has filled it in.
-            if obstacle.is_certain and not (marks.get(IS_DRAFT) and obstacle.may_be_filled_in):
+        for obstacle in self._cached_obstacles(template_key, check):
+            # A CI pipeline may still fill in the image and the references of a draft. Such a
+            # placeholder is only a doubt, so that it does not hide what goes wrong afterwards.
+            is_placeholder = annotations.get(IS_DRAFT) and obstacle.may_be_filled_in
+            if obstacle.is_certain and not is_placeholder:
                 return obstacle
             self.doubts.setdefault(owner, obstacle)
-            self._doubted[owner] = start
+            self._checks_with_doubts[owner] = check
         return None
 
+    def _cached_obstacles(self, template_key: Hashable, check: PodStart) -> list[StartObstacle]:
+        """Return a template's obstacles. Run `check` only if no earlier result still holds."""
+        cluster = check.cluster
+        if template_key in self._obstacle_cache:
+            checked_cluster, obstacles = self._obstacle_cache[template_key]
+            if not _required_objects_may_differ(checked_cluster, cluster):
+                return obstacles
+        account_obstacles = lost_account(
+            check.source, self._initial.snapshot, cluster, self.created_accounts
+        )
+        obstacles = [*account_obstacles, *check.obstacles()]
+        self._obstacle_cache[template_key] = (cluster, obstacles)
+        return obstacles
+
     def has_changed(self, cluster: Snapshot) -> bool:
-        """Return whether the change has written objects that pods may need."""
-        return bool(cluster.rewritten) or _differ(self._initial.snapshot, cluster)
+        """Return whether the simulated change has written objects that pods may need to start."""
+        if cluster.rewritten:
+            return True
+        return _required_objects_may_differ(self._initial.snapshot, cluster)
 
     def drop_settled_doubts(self, cluster: Snapshot) -> None:
-        """Forget the doubts about objects that the change has written since."""
-        for owner, start in list(self._doubted.items()):
-            found = replace(start, cluster=cluster).obstacles()
-            if not found:
-                del self.doubts[owner], self._doubted[owner]
+        """Forget the doubts that no longer hold in `cluster`, as when a Secret has been created."""
+        for owner, check in list(self._checks_with_doubts.items()):
+            if not replace(check, cluster=cluster).obstacles():
+                del self.doubts[owner]
+                del self._checks_with_doubts[owner]
 
-    def _source(self, live: LivePod) -> Object:
-        """Return the pod if its template was written, and else the workload before the change."""
-        if START in (marks := live.pod.metadata.annotations) or REQUIRES in marks:
+    def _source_of_settings(self, live: LivePod) -> Object:
+        """Return the object from which to read the pod's probes and its references to objects.
+
+        A template that the simulated change has written passes them on to its pods, in
+        annotations. For other pods, the source is the workload as it was before the change.
+        """
+        annotations = live.pod.metadata.annotations
+        if START in annotations or REQUIRES in annotations:
             return live.pod
-        stored = self._initial.store.workloads.get(_owner_of(live, self._store))
-        return stored or self._store.source_of(live)
+        original = self._initial.store.workloads.get(_workload_or_pod(live, self._store))
+        return original or self._store.source_of(live)
 
 
-def _owner_of(live: LivePod, store: ObjectStore) -> Owner:
+def _workload_or_pod(live: LivePod, store: ObjectStore) -> Owner:
+    """Return the identity of the pod's topmost workload, or of the pod if it has no controller."""
     return store.workload_of(live) or Owner.of(live.pod)
 
 
-def _differ(one: Snapshot, other: Snapshot) -> bool:
-    """Return whether two snapshots may differ in the objects that pods need to start."""
-    accounts = (each.objects.get(ServiceAccount) for each in (one, other))
-    is_same = one.rewritten == other.rewritten and one.may_gain_objects == other.may_gain_objects
-    return not is_same or next(accounts) is not next(accounts)
+def _required_objects_may_differ(before: Snapshot, after: Snapshot) -> bool:
+    """Return whether two snapshots may differ in their ConfigMaps, Secrets or ServiceAccounts."""
+    return (
+        before.rewritten != after.rewritten
+        or before.may_gain_objects != after.may_gain_objects
+        or before.objects.get(ServiceAccount) is not after.objects.get(ServiceAccount)
+    )

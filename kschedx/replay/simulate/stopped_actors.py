@@ -1,4 +1,9 @@
-"""The control plane, autoscalers and provisioners, which a change can stop or get running.
+"""Checks whether the components that repair a cluster still work during a simulation.
+
+These components, called actors, are the control plane, the node autoscalers and the volume
+provisioners. A simulated change can stop one: if two of three control-plane nodes fail, nothing
+replaces the lost pods. A change can also get a broken actor running, by making room for the actor's
+own pod. `World` is the state of the simulation.
 
 Upstream: etcd needs a majority of its members; cluster-autoscaler/clusterstate IsClusterHealthy,
 with the default flags.
@@ -24,14 +29,16 @@ from kschedx.replay.simulate.world import World
 
 def stop_without_majority(world: World) -> None:
     """Stop the controllers and the scheduler if too few API servers or etcd members are left."""
-    has_roles = any(map(runs_etcd, world.initial.snapshot.all(Node).values()))
-    left, members = _left_of(world, runs_etcd if has_roles else is_control_plane)
-    servers, all_servers = _left_of(world, is_control_plane)
-    if all_servers and not servers:
+    has_etcd_nodes = any(map(runs_etcd, world.initial.snapshot.all(Node).values()))
+    is_etcd_member = runs_etcd if has_etcd_nodes else is_control_plane
+    working_members, members = _count_nodes_with_role(world, is_etcd_member)
+    working_servers, servers = _count_nodes_with_role(world, is_control_plane)
+    # A managed cluster shows no control-plane nodes, so that both totals are 0.
+    if servers and not working_servers:
         world.stopped_because = Stopped.NO_CONTROL_PLANE.of()
-    elif members and 2 * left <= members:
-        why = Stopped.NO_ETCD_MAJORITY if has_roles else Stopped.NO_MAJORITY
-        world.stopped_because = why.of(left, members)
+    elif members and 2 * working_members <= members:
+        reason = Stopped.NO_ETCD_MAJORITY if has_etcd_nodes else Stopped.NO_MAJORITY
+        world.stopped_because = reason.of(working_members, members)
 
 
 def runs_etcd(node: Node) -> bool:
@@ -39,20 +46,20 @@ def runs_etcd(node: Node) -> bool:
     return ETCD_ROLE in node.labels
 
 
-def _left_of(world: World, has_role: Callable[[Node], bool]) -> tuple[int, int]:
-    """Return the number of working nodes with a role, and that of the members at the start."""
-    before, now = (
-        {name for name, node in each.all(Node).items() if has_role(node)}
-        for each in (world.initial.snapshot, world.snapshot)
-    )
-    working = len(before - world.initial.dead_nodes)
-    # If the cluster has answered without a majority, its dead nodes are no longer members.
-    members = len(before) if 2 * working > len(before) else working
-    return sum(not world.is_dead(name) for name in now), members
+def _count_nodes_with_role(world: World, has_role: Callable[[Node], bool]) -> tuple[int, int]:
+    """Return how many nodes with a role work now, and how many were members at the start."""
+    at_start = {name for name, node in world.initial.snapshot.all(Node).items() if has_role(node)}
+    current = {name for name, node in world.snapshot.all(Node).items() if has_role(node)}
+    working_at_start = len(at_start - world.initial.dead_nodes)
+    # The cluster answered when it was read, so etcd had a majority. If the working nodes were no
+    # majority of all nodes with the role, the dead nodes cannot have been members any more.
+    members = len(at_start) if 2 * working_at_start > len(at_start) else working_at_start
+    working_now = sum(not world.is_dead(name) for name in current)
+    return working_now, members
 
 
 def autoscaler_failure(world: World, name: str, pod: Pod) -> ActorFailure | None:
-    """Return why an autoscaler may add no node for the pod at this moment of a simulation."""
+    """Return why the autoscaler `name` may add no node for the pod now; None if it works."""
     need = Need(NeedKind.NODE, name)
     if state := _why_stopped(world, need):
         return ActorFailure(f"{name} {state}", state)
@@ -60,10 +67,18 @@ def autoscaler_failure(world: World, name: str, pod: Pod) -> ActorFailure | None
 
 
 def remaining_failure(world: World, need: Need, pod: Pod) -> ActorFailure | None:
-    """Return the failure of an actor in the real cluster, unless the simulation has started it."""
+    """Return how the actor that should provide `need` fails in the real cluster; None if it works.
+
+    An actor that fails only because its own pod has no node works as soon as the simulation has
+    made that pod Ready.
+    """
     failure = world.actors.failure(need, pod)
-    owner = world.actors.waiting_workload(need) if failure else None
-    return None if owner and _has_ready_pod(world, owner) else failure
+    if not failure:
+        return None
+    actor_workload = world.actors.waiting_workload(need)
+    if actor_workload and _has_ready_pod(world, actor_workload):
+        return None
+    return failure
 
 
 def _has_ready_pod(world: World, owner: Owner) -> bool:
@@ -71,9 +86,14 @@ def _has_ready_pod(world: World, owner: Owner) -> bool:
 
 
 def _why_stopped(world: World, need: Need) -> str:
-    owner = world.actors.running_workload(need)
-    if owner and not _has_ready_pod(world, owner):
+    """Return how the simulation has stopped the autoscaler that `need` names; empty if it has not.
+
+    The text continues a sentence that begins with the autoscaler's name.
+    """
+    autoscaler_workload = world.actors.running_workload(need)
+    if autoscaler_workload and not _has_ready_pod(world, autoscaler_workload):
         return Stopped.NO_OWN_POD.of()
+    # Cluster Autoscaler halts while too many nodes are not Ready.
     if need.name == CLUSTER_AUTOSCALER and world.failed_nodes:
         nodes = world.snapshot.all(Node).values()
         unready = sum(node.is_unready for node in nodes)

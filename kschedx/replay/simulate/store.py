@@ -1,4 +1,10 @@
-"""ObjectStore: the pods and workloads of a simulated cluster, and who owns them."""
+"""Holds the pods and workloads of a simulated cluster, and knows which controls which.
+
+Simulated controllers read and write this store in place of an API server. An `Owner` is the kind,
+namespace and name of a workload, and a `LivePod` is the current state of a pod. A custom resource
+of an operator is stored as a workload too. Its `members` are the direct owners of its pods, such as
+the StatefulSets of a database cluster.
+"""
 
 from __future__ import annotations
 
@@ -16,20 +22,26 @@ from kschedx.replay.simulate.pod_table import PodTable
 
 
 class ObjectStore:
-    """The pods and workloads that the API server holds. Writes do not notify controllers."""
+    """The pods and workloads of one simulation. Writing to the store notifies no controller."""
 
     def __init__(self, pods: PodTable) -> None:
         self.pods = pods
         self.workloads: dict[Owner, Workload] = {}
         self.daemon_sets: tuple[Owner, ...] = ()
+        """The stored workloads that run one pod on each node."""
         self.replica_set_counts = Counter[str]()
         """The number of ReplicaSets in each namespace."""
         self._replica_sets: dict[Owner, tuple[Owner, ...]] = {}
+        """The ReplicaSets of each workload, or the `members` of an operator's workload."""
         self._parents: dict[Owner, Owner] = {}
-        """The parents that no stored reference names: an operator's, or a deleted workload's."""
+        """The parent of each workload for which no stored owner reference gives it.
+
+        These workloads are the members of an operator's workload, and those that were deleted.
+        """
         self._top_owner_cache: dict[Owner, Owner] = {}
 
     def copy(self) -> ObjectStore:
+        """Return a store with the same contents that can be changed independently."""
         other = copy.copy(self)
         other.pods = self.pods.copy()
         other.workloads = dict(self.workloads)
@@ -40,8 +52,9 @@ class ObjectStore:
         return other
 
     def put_workload(self, item: Workload) -> None:
+        """Create or replace a workload, and update the indexes."""
         owner = Owner.of(item)
-        if item.holds_one_revision and owner not in self.workloads:
+        if item.holds_one_revision and owner not in self.workloads:  # a new ReplicaSet
             self.replica_set_counts[owner.namespace] += 1
             if (parent := owner_of(item.metadata)) is not None:
                 self._replica_sets[parent] = (*self.replica_sets_of(parent), owner)
@@ -61,10 +74,10 @@ class ObjectStore:
             self.replica_set_counts[owner.namespace] -= 1
         if parent is not None:
             self._parents[owner] = parent
-        if (named := owner_of(item.metadata)) is not None:
-            others = (each for each in self.replica_sets_of(named) if each != owner)
-            self._replica_sets[named] = tuple(others)
-        self.daemon_sets = tuple(each for each in self.daemon_sets if each != owner)
+        if (controller := owner_of(item.metadata)) is not None:
+            siblings = (other for other in self.replica_sets_of(controller) if other != owner)
+            self._replica_sets[controller] = tuple(siblings)
+        self.daemon_sets = tuple(other for other in self.daemon_sets if other != owner)
 
     def adopt(self, item: Workload, *, stateful_sets: bool) -> None:
         """Make an operator's workload the top owner of the pods of its `members`.
@@ -72,8 +85,11 @@ class ObjectStore:
         A stored StatefulSet remains a workload of its own, unless `stateful_sets` is set.
         """
         owner = Owner.of(item)
-        names = ((kind_name(each.api_version, each.kind), each.name) for each in item.members)
-        members = {Owner(kind, item.namespace, name) for kind, name in names} - {owner}
+        referenced = {
+            Owner(kind_name(reference.api_version, reference.kind), item.namespace, reference.name)
+            for reference in item.members
+        }
+        members = referenced - {owner}  # some custom resources own their pods directly
         self._replica_sets[owner] = tuple(sorted(members))
         for member in members:
             if stateful_sets or member not in self.workloads:
@@ -81,7 +97,10 @@ class ObjectStore:
         self._top_owner_cache.clear()
 
     def owner_of(self, owner: Owner) -> Owner | None:
-        """Return the controller that a stored workload names, even if that one is not stored."""
+        """Return the controller in the owner references of the stored workload `owner`.
+
+        That controller need not be stored. Return None if `owner` has none, or is not stored.
+        """
         item = self.workloads.get(owner)
         return None if item is None else owner_of(item.metadata)
 
@@ -91,6 +110,7 @@ class ObjectStore:
             return self._parents[owner]
         parent = self.owner_of(owner)
         stored = self.workloads.get(parent) if parent is not None else None
+        # An operator's workload is the parent only of what `adopt` has put into `_parents`.
         return parent if stored is not None and not stored.members else None
 
     def replica_sets_of(self, owner: Owner) -> tuple[Owner, ...]:
@@ -101,6 +121,7 @@ class ObjectStore:
         return self._replica_sets.get(owner, ())
 
     def with_replica_sets(self, owner: Owner) -> tuple[Owner, ...]:
+        """Return `owner` itself, followed by `replica_sets_of(owner)`."""
         return (owner, *self.replica_sets_of(owner))
 
     def top_owner(self, owner: Owner) -> Owner:
@@ -114,7 +135,7 @@ class ObjectStore:
         return top
 
     def workload_of(self, live: LivePod) -> Owner | None:
-        """Return the pod's topmost workload: a Deployment rather than its ReplicaSet."""
+        """Return the pod's topmost workload, such as a Deployment; None if it has no controller."""
         return None if live.owner is None else self.top_owner(live.owner)
 
     def source_of(self, live: LivePod) -> Object:
@@ -123,6 +144,7 @@ class ObjectStore:
         return self.workloads.get(owner, live.pod) if owner else live.pod
 
     def pods_of(self, owner: Owner) -> list[LivePod]:
+        """Return the pods that `owner` controls directly, sorted by key."""
         return self.pods.with_keys(sorted(self.pods.keys_of(owner)))
 
     def active_pods_of(self, owner: Owner) -> list[LivePod]:
@@ -134,12 +156,13 @@ class ObjectStore:
 
         For a Deployment, these are the pods of its ReplicaSets.
         """
-        return [live for each in self._pod_owners(owner) for live in self.pods_of(each)]
+        return [live for pod_owner in self._pod_owners(owner) for live in self.pods_of(pod_owner)]
 
     def count_pods_of_workload(self, owner: Owner) -> int:
-        return sum(len(self.pods.keys_of(each)) for each in self._pod_owners(owner))
+        return sum(len(self.pods.keys_of(pod_owner)) for pod_owner in self._pod_owners(owner))
 
     def _pod_owners(self, owner: Owner) -> list[Owner]:
+        """Return the direct controllers of a workload's pods, such as its ReplicaSets."""
         kind = WORKLOADS_BY_NAME.get(owner.kind)  # the workload itself may not be stored
         stored = self.workloads.get(owner)
         if stored is not None and stored.members:

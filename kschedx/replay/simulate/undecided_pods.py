@@ -1,4 +1,10 @@
-"""The pods about which the scheduler cannot decide, and a simulation in which they get a node."""
+"""Handles Pending pods for which kschedx cannot tell whether the scheduler finds a node.
+
+A pod is undecided if a scheduling rule cannot be checked, for example because the objects that the
+rule needs were not read. A simulation normally leaves such a pod Pending, and reports its result as
+"not checked". To learn what would happen if the pod did get a node, the simulation can be repeated
+with a lenient scheduler, which takes such rules as met.
+"""
 
 from collections.abc import Iterator, Mapping, Sequence
 
@@ -13,14 +19,21 @@ from kschedx.replay.simulate.world import World
 
 
 def undecided_pod(world: World, key: str) -> LivePod | None:
-    """Return the Pending pod that an entry of `World.not_checked` is about; else None."""
+    """Return the undecided pod that a key of `World.not_checked` names.
+
+    Return None if the key names no pod, a pod that has a node, or a pod of another scheduler.
+    """
     live = world.store.pods.get(key)
-    return live if live and not live.node and world.scheduler.serves(live.view) else None
+    if live and not live.node and world.scheduler.serves(live.view):
+        return live
+    return None
 
 
 def possible_nodes(pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> Iterator[str]:
-    """Yield the nodes on which no rule that can be checked rejects the pod."""
+    """Yield the names of the nodes that pass all rules for the pod that can be checked."""
     attempt = scheduler.attempt(pod, cluster, every_rule=True, dry_runs=False)
+    # The nodes of a group have the same kinds of causes (reasons against the pod), so one example
+    # decides for all of them. `group.causes` is keyed by node name.
     for group in attempt.grouped.alike:
         if all(cause.outcome is FilterResult.NOT_CHECKED for cause in group.example.causes):
             yield from group.causes
@@ -28,19 +41,24 @@ def possible_nodes(pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> 
 
 def passing_unchecked_rules(plane: ControlPlane) -> ControlPlane:
     """Return a control plane whose scheduler takes each rule that it cannot check as met."""
-    other = plane.with_separate_caches()
-    other.decisions = _LenientDecisions(other.decisions)
-    return other
+    lenient_plane = plane.with_separate_caches()
+    lenient_plane.decisions = _LenientDecisions(lenient_plane.decisions)
+    return lenient_plane
 
 
 class _LenientDecisions(Decisions):
+    """The decisions of a scheduler, except that an undecided pod gets its `possible_nodes`."""
+
     def __init__(self, strict: Decisions) -> None:
         super().__init__(strict.scheduler)
         self._strict = strict
 
     def session(self, pods: Sequence[PodView], cluster: ClusterView) -> Mapping[str, Decision]:
-        found = dict(self._strict.session(pods, cluster))
-        for pod in (each for each in pods if found[each.key].unknown_reason):
+        """Decide about pods that are scheduled together, and return the decisions by pod key."""
+        decisions = dict(self._strict.session(pods, cluster))
+        for pod in pods:
+            if not decisions[pod.key].unknown_reason:
+                continue
             if nodes := tuple(possible_nodes(pod, cluster, self.scheduler)):
-                found[pod.key] = Decision(nodes)
-        return found
+                decisions[pod.key] = Decision(nodes)
+        return decisions

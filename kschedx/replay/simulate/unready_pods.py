@@ -1,4 +1,10 @@
-"""The pods that have a node and are not Ready in the snapshot, and what may become of them."""
+"""Judges the pods that have a node but are not Ready when a simulation starts.
+
+The result of a rollout or a drain depends on whether such a pod will become Ready, and whether its
+replacement would. A snapshot of the cluster cannot show that, so this module estimates it from
+errors, restarts and ages. For example, a pod in CrashLoopBackOff counts as failing, but a pod that
+got its node ten seconds ago and shows no error does not.
+"""
 
 import enum
 from collections.abc import Callable, Iterable, Mapping
@@ -15,22 +21,26 @@ from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.store import ObjectStore
 
 Revision = tuple[Owner | None, str]
-"""A pod's controller and revision label. Pods with the same pair have the same template."""
+"""A pod's controller and revision label. Pods with the same revision have the same template."""
 
 
 class Recovery(enum.Enum):
     """What a simulation assumes about the pods that are not Ready. No snapshot can show it."""
 
     NONE = "none"
-    """They stay so, and the pods that replace them do not become Ready either."""
+    """The failing pods stay not Ready, and the pods that replace them fail too."""
     BY_RESTART = "by-restart"
-    """They stay so, but the pods that replace them become Ready."""
+    """The failing pods stay not Ready, but the pods that replace them become Ready."""
     FULL = "full"
-    """Those pods become Ready, and so do the pods that have only just started."""
+    """Replacements become Ready, and so do the pods that have only just started."""
+
+
+def _images(spec: PodSpec) -> set[str]:
+    return {container.image for container in (*spec.init_containers, *spec.containers)}
 
 
 class UnreadyPods:
-    """Sorts the pods that are not Ready by how likely they are to become Ready."""
+    """The pods that are failing at the start, and predictions for the pods that replace them."""
 
     def __init__(
         self,
@@ -39,70 +49,89 @@ class UnreadyPods:
         cluster: ClusterView,
         attached: Callable[[], Mapping[str, Attached]],
     ) -> None:
+        """Classify `pods`, which have a node and are not Ready or are being deleted.
+
+        `attached` returns where volumes are attached. It is called only if a pod is Pending.
+        """
         self._store = store
         self._cluster = cluster
         self._attached = attached
         self.failing: dict[str, LivePod] = {}
-        """The pods that show an error or have long been not Ready, and those in `young`."""
+        """By key, the pods that show an error, have long been not Ready, or are in `young`."""
         self.young: set[str] = set()
-        """The pods that have just started, and whose revision has no Ready pod yet."""
-        self._without_image: set[str] = set()
+        """The keys of the pods that have just started, and whose revision has no Ready pod yet."""
+        self._pods_with_image_errors: set[str] = set()
         for live in pods:
             if live.active:
                 self._classify(live)
+
+        # A pod that fails because of its node says nothing about its template.
         at_fault = [live for live in self.failing.values() if not self._is_fault_of_node(live)]
         self._by_workload: dict[Owner | None, list[LivePod]] = {}
         for live in at_fault:
             self._by_workload.setdefault(store.workload_of(live), []).append(live)
-        self._revisions = {(live.owner, live.revision) for live in at_fault}
+        self._failing_revisions = {(live.owner, live.revision) for live in at_fault}
         self.broken = {
-            revision
-            for revision in self._revisions
-            if revision[0] and not self._has_ready_pod(revision)
+            (owner, label)
+            for owner, label in self._failing_revisions
+            if owner and not self._has_ready_pod((owner, label))
         }
         """The revisions that have a failing pod, and no Ready one."""
-        lasting = (live for live in at_fault if live.key not in self.young)
-        self._long_broken = self.broken & {(live.owner, live.revision) for live in lasting}
+        not_young = (live for live in at_fault if live.key not in self.young)
+        self._long_broken = self.broken & {(live.owner, live.revision) for live in not_young}
+        """The revisions in `broken` that have a failing pod which has not only just started."""
 
     def _classify(self, live: LivePod) -> None:
+        """Add the pod to `failing`, and perhaps to `young`, unless it is starting normally."""
         cluster = self._cluster
         status = live.pod.status
         progress = StartProgress.of(live.pod, cluster.snapshot, cluster.calendar)
         restarts = progress.restarts or any(
             container.restart_count for container in status.container_statuses
         )
-        is_new = (progress.seconds or 0) < RETRY_SECONDS
-        is_known_new = is_new and progress.exact and progress.seconds is not None
+        # The pod's time on its node may be unknown, or only a lower bound.
+        may_be_new = (progress.seconds or 0) < RETRY_SECONDS
+        is_surely_new = may_be_new and progress.exact and progress.seconds is not None
         if progress.error is not None and progress.error.reason in IMAGE_ERRORS:
-            self._without_image.add(live.key)
+            self._pods_with_image_errors.add(live.key)
+
         if status.phase in ("", "Pending"):
-            waits = any(attached_elsewhere(live.pod, cluster.snapshot, self._attached()))
-            is_held = not is_new or (
+            # The wait for a volume on another node is no fault: the simulation attaches volumes.
+            awaits_volume = any(attached_elsewhere(live.pod, cluster.snapshot, self._attached()))
+            is_stalled = not may_be_new or (
                 progress.setback is not None and not progress.is_starting_normally
             )
-            if progress.error is not None or restarts or (is_held and not waits):
+            if progress.error is not None or restarts or (is_stalled and not awaits_volume):
                 self.failing[live.key] = live
-        elif progress.error or restarts or not is_known_new:
+        elif progress.error or restarts or not is_surely_new:
             self.failing[live.key] = live
         elif not self._has_ready_pod((live.owner, live.revision)):
+            # The pod has just started, but no other pod proves that its template works.
             self.failing[live.key] = live
             self.young.add(live.key)
 
     def _is_fault_of_node(self, live: LivePod) -> bool:
         """Return whether the pod's node is not Ready, so that its replacement may do better."""
         node = self._cluster.nodes[live.node].node
+        # The replacement of a DaemonSet's pod would get the same node.
         return why_not_ready(node) is not None and not is_one_per_node(live.pod)
 
     def _has_ready_pod(self, revision: Revision) -> bool:
-        pods = self._store.active_pods_of(revision[0]) if revision[0] else ()
-        return any(live.ready and live.revision == revision[1] for live in pods)
+        owner, label = revision
+        if not owner:
+            return False
+        pods = self._store.active_pods_of(owner)
+        return any(live.ready and live.revision == label for live in pods)
 
     def of(self, workload: Owner | None) -> list[LivePod]:
         """Return the failing pods of a workload, unless their nodes are at fault."""
         return self._by_workload.get(workload, [])
 
     def has_lasting_fault(self, workload: Owner) -> bool:
-        """Return whether a workload has a failing pod with a history: times, or restarts."""
+        """Return whether a workload has a failing pod, with evidence of how long it has failed.
+
+        The evidence is the time of the snapshot, a time in the pod's conditions, or a restart.
+        """
         pods = [live.pod for live in self.of(workload)]
         return any(
             self._cluster.calendar.known
@@ -116,24 +145,34 @@ class UnreadyPods:
         return (live.owner, live.revision) in self._long_broken
 
     def inherits_fault(self, live: LivePod, store: ObjectStore) -> bool:
-        """Return whether a new pod stays not Ready, if no failing pod recovers by a restart."""
+        """Return whether the new pod `live` fails like the pods before it, with `Recovery.NONE`.
+
+        `store` has the pods at this moment of the simulation.
+        """
         revision = live.owner, live.revision
         failing = [
-            pod for pod in self.of(store.workload_of(live)) if self.may_recur(pod, live.pod.spec)
+            old for old in self.of(store.workload_of(live)) if self.may_recur(old, live.pod.spec)
         ]
         if not failing or live.owner is None:
             return False
-        if revision in self._revisions:
-            failing = [pod for pod in failing if (pod.owner, pod.revision) == revision]
+        # The pods of the same revision are the best evidence. If the snapshot shows neither failing
+        # nor Ready ones, the failing pods of the workload's other revisions decide.
+        if revision in self._failing_revisions:
+            failing = [old for old in failing if (old.owner, old.revision) == revision]
         elif self._has_ready_pod(revision):
             return False
-        if any((pod.owner, pod.revision) in self.broken for pod in failing):
+        if any((old.owner, old.revision) in self.broken for old in failing):
             return True
+
+        # Only some pods fail. The fault stays with the node of a DaemonSet's pod, and with the
+        # name of a StatefulSet's pod.
         if is_one_per_node(live.pod):
-            return any(pod.node == live.node for pod in failing)
-        item = store.workloads.get(store.top_owner(live.owner))
-        if item is not None and item.has_ordinals:
-            return any(pod.key == live.key for pod in failing)
+            return any(old.node == live.node for old in failing)
+        workload = store.workloads.get(store.top_owner(live.owner))
+        if workload is not None and workload.has_ordinals:
+            return any(old.key == live.key for old in failing)
+
+        # In other workloads, new pods fail until as many pods are not Ready as at the start.
         siblings = (
             pod for pod in store.active_pods_of(live.owner) if pod.revision == live.revision
         )
@@ -143,15 +182,17 @@ class UnreadyPods:
         return sum(not pod.ready for pod in started) < len(failing)
 
     def stays_pending(self, live: LivePod, store: ObjectStore) -> bool:
-        """Return whether a failing new pod is in phase Pending, as the pods it takes after are."""
+        """Return whether a new pod that is not Ready should count as being in phase Pending.
+
+        It does if all the failing pods whose fault it may share are Pending.
+        """
         failing = self.of(store.workload_of(live))
         phases = {old.pod.status.phase for old in failing if self.may_recur(old, live.pod.spec)}
         return not live.ready and phases == {"Pending"}
 
     def may_recur(self, old: LivePod, new: PodSpec) -> bool:
-        """Return False if the old pod cannot pull an image, and the new one has other images."""
-        was, now = (
-            {c.image for c in (*spec.init_containers, *spec.containers)}
-            for spec in (old.pod.spec, new)
-        )
-        return old.key not in self._without_image or was <= now
+        """Return whether the fault of the pod `old` may also affect a pod with the spec `new`.
+
+        Only an image error can be ruled out: if `new` no longer uses one of the old images.
+        """
+        return old.key not in self._pods_with_image_errors or _images(old.pod.spec) <= _images(new)

@@ -1,4 +1,10 @@
-"""WebhookEndpoints: a working webhook fails once a simulation takes its last Ready pod away."""
+"""Simulates admission webhooks that refuse new pods once their own pods are gone.
+
+If a webhook has `failurePolicy: Fail` and its Service has no endpoint, the API server refuses the
+pods that the webhook matches. So a drain that evicts the only pod of a policy engine can block the
+replacements of other evicted pods, or even its own. An endpoint is a pod of the Service that is
+Ready and not being deleted.
+"""
 
 from collections.abc import Iterator, Sequence
 
@@ -20,15 +26,16 @@ class EndpointRefusal(CreationRefusal, kw_only=True):
 
 
 class ServedWebhook(Record):
-    """A webhook that new pods must pass, and that has a Ready pod at the start."""
+    """A webhook that new pods must pass, and that has an endpoint when the simulation starts."""
 
     webhook: Webhook
     service: Service
     pods: tuple[str, ...]
+    """The keys of the pods that are its endpoints at the start."""
 
 
 def served_webhooks(snapshot: Snapshot) -> Iterator[ServedWebhook]:
-    """Yield the webhooks that would refuse new pods if their own were gone."""
+    """Yield the webhooks that work now, but would refuse new pods if they lost their endpoints."""
     for webhook in required_webhooks(snapshot):
         pods = service_pods(webhook.service, snapshot)
         if ready := tuple(pod.key for pod in pods if pod.ready and not pod.terminating):
@@ -36,56 +43,69 @@ def served_webhooks(snapshot: Snapshot) -> Iterator[ServedWebhook]:
 
 
 class WebhookEndpoints:
-    """Follows the pods of the served webhooks through one simulation."""
+    """Tracks which webhooks have endpoints during one simulation."""
 
     def __init__(self, served: Sequence[ServedWebhook], store: ObjectStore) -> None:
         self._served = served
         self._store = store
         self.doubted: list[tuple[LivePod, ServedWebhook]] = []
-        """The pods that were admitted, although their webhook may have refused them for good."""
+        """The new pods of a webhook itself that were admitted while it had no endpoint.
+
+        In a real cluster the webhook may refuse such a pod, and then it never comes back.
+        """
         self.interrupted: dict[str, None] = {}
         """The names of the webhooks that had no endpoint when a pod was created."""
 
     def refusal(self, new: LivePod, snapshot: Snapshot) -> EndpointRefusal | None:
-        """Return the refusal of a pod by a webhook whose pods have all stopped.
+        """Return the refusal of a new pod by a webhook whose pods have all stopped; else None.
 
-        A pod that is being deleted may still answer. Any other workload tries again until the
-        webhook is back, so only the webhook's own replacement depends on that race.
+        A webhook's pod that is being deleted may still answer, so the new pod is admitted then. If
+        the real webhook no longer answers, other workloads retry until it is back. Only the
+        webhook's own replacement could be refused for good, so that pod is added to `doubted`.
         """
         for served in self.without_endpoint():
             name = served.webhook.name
             self.interrupted[name] = None
-            asked = is_asked(served.webhook, new.pod, snapshot)
-            if asked and not self._ready_pods(served):
+            is_called = is_asked(served.webhook, new.pod, snapshot)  # None if that is not known
+            if is_called and not self._ready_pods(served):
                 return _refusal_by(name)
-            if asked is not False and selects(served.service, new.pod):
+            if is_called is not False and selects(served.service, new.pod):
                 self.doubted.append((new, served))
         return None
 
     def lasting_refusal(self, pod: Pod, snapshot: Snapshot) -> EndpointRefusal | None:
-        """Return the refusal of a pod that is created once nothing moves any more."""
+        """Return the refusal of a pod that would be created after the simulation; else None."""
         for served in self.without_endpoint():
             if is_asked(served.webhook, pod, snapshot):
                 return _refusal_by(served.webhook.name)
         return None
 
     def without_endpoint(self) -> Iterator[ServedWebhook]:
+        """Yield the webhooks that have no endpoint at this moment."""
         for served in self._served:
-            first = filter(None, map(self._store.pods.get, served.pods))  # usually one of them
-            if not (any(map(_serves, first)) or any(map(_serves, self._ready_pods(served)))):
+            # Usually one of the original pods still serves, which saves a search of the namespace.
+            original_pods = filter(None, map(self._store.pods.get, served.pods))
+            if any(map(_can_serve, original_pods)):
+                continue
+            if not any(map(_can_serve, self._ready_pods(served))):
                 yield served
 
     def is_endpoint(self, live: LivePod) -> bool:
-        return _serves(live) and any(selects(each.service, live.pod) for each in self._served)
+        """Return whether the pod is an endpoint of any of the tracked webhooks."""
+        if not _can_serve(live):
+            return False
+        return any(selects(served.service, live.pod) for served in self._served)
 
     def _ready_pods(self, served: ServedWebhook) -> list[LivePod]:
+        """Return the Ready pods of the webhook's Service, including those being deleted."""
         pods = self._store.pods.in_namespace(served.service.namespace)
         return [live for live in pods if live.ready and selects(served.service, live.pod)]
 
 
 def _refusal_by(name: str) -> EndpointRefusal:
+    """Return the refusal by the webhook with this name."""
     return EndpointRefusal(WEBHOOK_FAILS, CannotStart.WEBHOOK_STOPPED.of(name), name=name)
 
 
-def _serves(live: LivePod) -> bool:
+def _can_serve(live: LivePod) -> bool:
     return live.ready and not live.terminating

@@ -1,61 +1,45 @@
-"""World: the state of one simulation, and the life cycle of its pods.
+"""The simulated cluster, with the operations that create, bind, update and delete its pods.
 
-Each simulation has its own World and changes it. The pods, views and workloads in it are immutable.
+To answer a question such as "will this rollout finish?", kschedx runs models of the controllers,
+the scheduler and the kubelets. They all act on one `World`, as the real ones act on the API server.
+Each operation here also does what Kubernetes would do in response: for example, the removal of a
+pod frees its volumes and makes the scheduler retry the Pending pods. The fields of a `World` are
+described in `world_state.py`.
 """
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Callable, Hashable, Iterable
+from collections.abc import Iterable
 from functools import cache, partial
-from typing import Any, ClassVar, Final, TypeVar
+from typing import Any, ClassVar, Final
 
-from kschedx.base.record import Record, cached_property, replace
-from kschedx.base.work import Units, charge_work, stop_if_out_of_work
+from kschedx.base.record import Record, replace
+from kschedx.base.work import Units, charge_work
 from kschedx.model.api.meta import Object
-from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod, PodCondition
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.attachments import holds_volumes
-from kschedx.model.cluster.budgets import BudgetIndex
-from kschedx.model.cluster.clock import Seconds, Timing
+from kschedx.model.cluster.clock import Timing
 from kschedx.model.cluster.device_claims import release_devices, with_claims
 from kschedx.model.cluster.ownership import Owner, is_one_per_node
 from kschedx.model.cluster.pod_creation import CreationRefusal
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.quotas import QuotaRefusal
-from kschedx.model.cluster.start_obstacles import StartObstacle
-from kschedx.model.cluster.views import ClusterView
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.replay.autoscalers.scale_up import ScaleUp
 from kschedx.replay.engine.queue import PodChangeKind, PodEvent
-from kschedx.replay.simulate.admission import SimulatedAdmission
-from kschedx.replay.simulate.attachments import Attachments
-from kschedx.replay.simulate.backoff import BlockedControllers
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.controllers.persistent_volumes import (
     allowed_ephemeral_claims,
     bind_immediate_claims,
     delete_claims,
 )
-from kschedx.replay.simulate.events import (
-    ATTACHED,
-    RESYNC,
-    STOPPED,
-    Disruption,
-    EventQueue,
-    SimulationEvent,
-)
+from kschedx.replay.simulate.events import ATTACHED, RESYNC, STOPPED, Disruption
 from kschedx.replay.simulate.held_pods import why_held_is_unknown
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.orders import RACING_KINDS, Choices, Race
-from kschedx.replay.simulate.scheduler_cache import SchedulerCache
-from kschedx.replay.simulate.starts import Starts
 from kschedx.replay.simulate.unready_pods import Recovery
-from kschedx.replay.simulate.webhook_endpoints import WebhookEndpoints
-
-T = TypeVar("T")
+from kschedx.replay.simulate.world_state import WorldState
 
 MIN_REPORTED_BACKOFF_SECONDS: Final = 10
 """Shortest controller backoff that is recorded as a simulation event.
@@ -68,11 +52,12 @@ free until the next retry counts.
 class SchedulingPolicy(Record):
     """Hooks that control how the simulated scheduler reacts to pod changes.
 
-    They are called when a pod leaves a node or is assigned to one. This base class behaves like the
-    real scheduler.
+    This base class behaves like the real scheduler. Subclasses show what a scheduler with other
+    rules would do, such as one that keeps a stopped pod's room for its replacement.
     """
 
     name: ClassVar[str] = "today"
+    """The policy's name in reports. "today" stands for the scheduler as it really is."""
 
     def rank(self, world: World, pod: PodView) -> int:
         """Return the pod's queue rank. Lower ranks are scheduled first, regardless of priority."""
@@ -89,10 +74,15 @@ class SchedulingPolicy(Record):
 DEFAULT_POLICY: Final = SchedulingPolicy()
 
 
-class World:
-    """The mutable state of one simulation, which controllers, scheduler and kubelets change."""
+class World(WorldState):
+    """One simulated cluster, which controllers, scheduler and kubelets change.
 
-    def __init__(  # noqa: PLR0915 - a line for each part of the state
+    Each simulation has its own `World`. The pods and workloads in it are immutable, and are
+    replaced when they change. A `LivePod` is a pod's current state, and its key is
+    "namespace/name". An `Owner` is the kind, namespace and name of a workload.
+    """
+
+    def __init__(
         self,
         control_plane: ControlPlane,
         snapshot: Snapshot,
@@ -101,193 +91,19 @@ class World:
         policy: SchedulingPolicy = DEFAULT_POLICY,
         choices: Choices | None = None,
     ) -> None:
-        stop_if_out_of_work()  # stop before a simulation, since half of one is wasted work
-        self.scheduler = control_plane.scheduler
-        self.decisions = control_plane.decisions
-        self.equivalence_key = control_plane.equivalence_key
-        self.views = control_plane.views
-        self.batch_schedulers = control_plane.others
-        """Schedulers for groups of pods, such as Volcano, by name. Each is loaded on first use."""
-        self.server = control_plane.server
-        """The Kubernetes release of the API server and its controllers."""
-        self.autoscaling = control_plane.autoscaling
-        self.actors = control_plane.actors
-        self.timing = timing
+        super().__init__(control_plane, snapshot, timing, choices)
         self.policy = policy
-        self.choices = choices or Choices()
-        self.choose = self.choices.choose
-        """Function that picks one of so many equally valid options, and returns its index."""
-        self.initial = initial = control_plane.initial_state(snapshot)
-        self.cache = SchedulerCache(initial.cluster)
         self.queue = self.scheduler.queue(partial(policy.rank, self))
-        self.now: Seconds = 0
-        self.last_change: Seconds = 0
-        self.pods_changed_at: Seconds = -(10**9)
-        """Time of the last change to a pod or node. Such a change may let pending pods fit."""
-        charge_work(
-            Units.NODE_OR_POD_PASSED * (len(initial.cluster.nodes) + len(initial.store.workloads))
-        )
-        self.store = initial.store.copy()
-        self.event_queue = EventQueue()
-        self.controllers: dict[Owner, object] = {}
-        """The controller of each workload, which `controller_of` creates on first use."""
-        self.new_workloads: set[Owner] = set()
-        """Workloads that are created during the simulation, and so have no pods in the snapshot."""
-        self.scaled_up: dict[str, Node] = {}
-        """The nodes that an autoscaler has added, by name."""
-        self.new_nodes: set[str] = set()
-        self.failed_nodes: set[str] = set()
-        self.lost_zones: frozenset[str] = frozenset()
-        self.never_tainted: dict[str, str] = {}
-        """Why the pods of a failed node are not evicted, by its name."""
-        self.taint_queue_seconds = 0
-        """The time from the taint of the first failed node to that of the last."""
-        self.stopped_because = ""
-        """Why the controllers and the scheduler have stopped; empty while they work."""
-        self.dirty: dict[Owner, None] = {}
-        """Workloads whose controllers need to sync."""
-        self.changed_pods: dict[str, LivePod] = {}
-        """Pods that have changed since the last sync of the disruption controller."""
-        self.blocked = BlockedControllers()
-        self.unsimulated_pods: dict[Owner, int] = {}
-        """Number of pods of each controller that are only counted, not simulated."""
-        self.events: list[SimulationEvent] = []
-        self.last_failures: dict[str, SimulationEvent] = {}
-        """The latest event on a failed scheduling attempt, by pod."""
-        self.changes: list[tuple[Seconds, int]] = []
-        """One entry for each time that the workloads under test were changed.
-
-        An entry is (time of the change, number of events recorded before it).
-        """
-        self.not_checked: dict[str, str] = {}
-        """Reasons why the simulation's result is unknown, keyed by pod or workload."""
-        self.doubts: dict[str, str] = {}
-        """Why pods that start in the simulation may not do so in the cluster, by uid."""
-        self.unknown_scale_ups: dict[str, ScaleUp] = {}
-        """The pods that are not checked because an autoscaler may or may not add a node."""
-        self.scale_up_varies = False
-        """Whether pods have competed for an autoscaler's nodes, so that chance may matter."""
-        self.ordered_for: dict[str, tuple[str, set[Owner | None]]] = {}
-        """For each node of Cluster Autoscaler, its `AddedNode.doubt` and its pods' workloads."""
-        self.keeps_first_order = False
-        """Whether the pods that wait at second 0 keep their given order in the queue."""
-        self.undecided: dict[str, str] = {}
-        """The reasons why the fate of other workloads' Pending pods is unknown, by pod."""
-        self.taken_by_undecided: frozenset[str] = frozenset()
-        """The nodes that such a pod takes if it may fit them. By default it stays Pending."""
-        self.events_at_start = 0
-        """The number of events that the snapshot alone causes, before anything is changed."""
-        self.settled = True
-        """Whether the simulation comes to an end; False once it has reached a limit of steps."""
-        self.is_cut_off: Callable[[], object] = lambda: False
-        """Asked before each scheduling attempt, as trying all waiting pods once can take long."""
-        self.busy_for: Owner | None = None
-        """The controller that must create its next pod before the scheduler continues, or None.
-
-        This simulates a race that the controller wins against the scheduler.
-        """
-        self.watched: set[Owner] = set()
-        """The workloads under test.
-
-        When events can happen in several orders, the simulation tries the other orders only for
-        these workloads.
-        """
-        self._has_races = cache(lambda _: any(each.kind in RACING_KINDS for each in self.watched))
-        self.never_ready: Callable[[LivePod], bool] = lambda live: False
-        self.is_held_back: Callable[[LivePod], bool] = lambda live: False
-        self.queued_later: frozenset[str] = frozenset()
-        """The pods that wait at second 0, and that a later step adds to the queue."""
-        self.syncs_ready_daemons = True
-        """Whether a DaemonSet is synced again when one of its pods becomes Ready."""
-        self.deleted_workloads: set[Owner] = set()
-        self.subjects: set[Owner] = set()
-        """The workloads that are changed on purpose. A script adds to them as it goes."""
-        self.recovery = Recovery.BY_RESTART
-        self.cannot_start: dict[str, StartObstacle] = {}
-        """What stops the pods that have a node and never become Ready, by uid."""
-        self.starts = Starts(initial, self.store)
-        self.keeps_waiting = False
-        """Whether a controller's `outside_wait` lasts. By default it ends at once."""
-        self.arrivals: dict[str, Pod] = {}
-        """Extra pods to create, each keyed by the pod that triggers it.
-
-        For example, {"prod/db-0": pod} creates `pod` when db-0 stops.
-        """
-        self.freed: list[tuple[LivePod, ClusterView]] = []
-        """Pairs of a stopped pod and the state of the cluster just after it stopped.
-
-        Only pods of the workloads under test are recorded.
-        """
-        self.evictions: Counter[tuple[str, str, str]] = Counter()
-        """Number of preemptions, keyed by (key of the preempting pod, its uid, node)."""
-        self.kubelet_rejections: Counter[tuple[Owner, str, Seconds]] = Counter()
-        """Number of pods that kubelets have rejected, by controller, node and time."""
-        self.admission = SimulatedAdmission(initial, control_plane, self.store, self.not_checked)
-
-    @property
-    def cluster(self) -> ClusterView:
-        return self.cache.view()
-
-    @cluster.setter
-    def cluster(self, cluster: ClusterView) -> None:
-        self.cache.set_view(cluster)
-
-    @property
-    def snapshot(self) -> Snapshot:
-        """The current objects that scheduling looks up, such as PersistentVolumeClaims."""
-        return self.cache.snapshot
-
-    @cached_property
-    def attachments(self) -> Attachments:
-        return Attachments(self.initial.attached)
-
-    @cached_property
-    def webhooks(self) -> WebhookEndpoints:
-        return WebhookEndpoints(self.initial.webhooks, self.store)
-
-    @cached_property
-    def budgets(self) -> BudgetIndex:
-        """The index that finds a pod's disruption budgets.
-
-        It is replaced when a selector changes.
-        """
-        return self.initial.budgets
-
-    def shared(self, subject: Hashable, compute: Callable[[], T]) -> T:
-        """Return `compute()`, or its result in an order of events that was the same until now."""
-        return self.choices.results.get((subject, self.now), compute, self.cache.node_count)
-
-    def is_dead(self, name: str) -> bool:
-        """Whether a node's kubelet does nothing. One that has replaced a dead node works."""
-        was_dead = name in self.initial.dead_nodes and name not in self.new_nodes
-        return was_dead or name in self.failed_nodes
-
-    def timestamp(self) -> str:
-        return self.initial.calendar.timestamp(self.now)
-
-    def record(self, code: str, live: LivePod, node: str = "", **facts: Any) -> None:
-        """Record an event about a pod. `node` defaults to the pod's own node."""
-        workload = self.store.workload_of(live)
-        self.events.append(
-            SimulationEvent(self.now, code, live, node or live.node, workload, facts)
+        """The scheduler's queue of Pending pods."""
+        # The argument is only the key of the cache: see `has_races`.
+        self._watches_racing_kind = cache(
+            lambda _: any(owner.kind in RACING_KINDS for owner in self.watched)
         )
 
-    def doubt(self, live: LivePod, why: str) -> None:
-        """Note why a pod may never start. One of a workload under test is then not checked."""
-        self.doubts[live.uid] = why
-        if self.store.workload_of(live) in self.watched:
-            self.not_checked[live.key] = why
-
-    def simulates(self, owner: Owner) -> bool:
-        """Whether the workload `owner` exists in the simulation, so that its controller runs."""
-        return self.store.top_owner(owner) in self.store.workloads
-
-    def count_unsimulated_pods(self, owner: Owner) -> int:
-        return sum(
-            self.unsimulated_pods.get(member, 0) for member in self.store.with_replica_sets(owner)
-        )
+    # Workloads and other objects
 
     def set_workload(self, item: Workload) -> None:
+        """Create or update a workload. If it has changed, its controller will sync."""
         owner = Owner.of(item)
         if self.store.workloads.get(owner) != item:
             self.store.put_workload(item)
@@ -306,11 +122,12 @@ class World:
         self.cache.set_snapshot(self.snapshot.with_objects(items))
 
     def create_claims(self, claims: Iterable[PersistentVolumeClaim]) -> None:
+        """Create the claims that do not exist yet, and bind those that do not wait for a pod."""
         existing = self.snapshot.all(PersistentVolumeClaim)
         new = [claim for claim in claims if f"{claim.namespace}/{claim.name}" not in existing]
         if new:
-            stored = (self.admission.admit_claim(claim, self.timestamp()) for claim in new)
-            self.set_objects(bind_immediate_claims(stored, self.snapshot, self.server))
+            admitted = (self.admission.admit_claim(claim, self.timestamp()) for claim in new)
+            self.set_objects(bind_immediate_claims(admitted, self.snapshot, self.server))
 
     def _free_devices(self, pod: Pod) -> None:
         """Release the devices of a pod that has ended, unless other pods use them too."""
@@ -319,7 +136,7 @@ class World:
     def _mark_dirty(self, owner: Owner | None) -> None:
         """Queue a workload and its owners for a sync by their controllers."""
         self.last_change = self.now
-        marked: set[Owner] = set()  # owners can form a circle
+        marked: set[Owner] = set()  # owner references can form a cycle
         while owner is not None and owner not in marked:
             marked.add(owner)
             if owner in self.store.workloads:
@@ -327,6 +144,7 @@ class World:
             owner = self.store.parent_of(owner)
 
     def notify_pod_changed(self, live: LivePod) -> None:
+        """Tell the pod's controllers and the disruption controller that the pod has changed."""
         self.pods_changed_at = self.now
         self.changed_pods[live.key] = live
         self._mark_dirty(live.owner)
@@ -345,23 +163,28 @@ class World:
         If the scheduler would not try the pod, for example because of scheduling gates, the pod is
         marked as held.
         """
-        held = self.scheduler.hold_verdict(live.view, self.cluster)
-        served = live.pod.spec.scheduler_name in self.batch_schedulers
-        if held is not None and not served and self.store.workload_of(live) in self.watched:
-            unknown = why_held_is_unknown(live, held, self.snapshot)
-            if unknown:
-                self.not_checked[live.key] = unknown
-        self.queue.add(live.view, self.now, held=held is not None or self.is_held_back(live))
+        hold = self.scheduler.hold_verdict(live.view, self.cluster)
+        has_batch_scheduler = live.pod.spec.scheduler_name in self.batch_schedulers
+        if hold is not None and not has_batch_scheduler:
+            is_under_test = self.store.workload_of(live) in self.watched
+            if is_under_test and (reason := why_held_is_unknown(live, hold, self.snapshot)):
+                self.not_checked[live.key] = reason
+        self.queue.add(live.view, self.now, held=hold is not None or self.is_held_back(live))
 
     def refusal_of(self, workload: Owner | None) -> CreationRefusal | None:
-        """Return why the API server refuses the pods of a workload or of its ReplicaSets now."""
-        owners = () if workload is None else self.store.with_replica_sets(workload)
-        return next(filter(None, map(self.blocked.reasons.get, owners)), None)
+        """Return why the API server now refuses a workload's pods; None if it does not."""
+        if workload is None:
+            return None
+        for owner in self.store.with_replica_sets(workload):
+            if refusal := self.blocked.reasons.get(owner):
+                return refusal
+        return None
 
     def create(self, pod: Pod, owner: Owner | None, refusal: CreationRefusal | None = None) -> bool:
-        """Create a pod.
+        """Create a pod for the controller `owner`, and add it to the scheduling queue.
 
-        Return False if its name is taken, or it or one of its claims is refused.
+        Return False if the pod's name is taken, or if the API server refuses the pod. `refusal` is
+        a refusal that the caller already knows of, such as that of one of the pod's claims.
         """
         if pod.key in self.store.pods:
             return False
@@ -376,7 +199,8 @@ class World:
                 code = "quota" if isinstance(refusal, QuotaRefusal) else "not-created"
                 self.record(code, live, sentence=refusal.message, refusal=refusal)
             if owner is not None:
-                self.unsimulated_pods[owner] = 0  # the refusal says how many there can be
+                # The refusal ends the creation of pods, so none are left over to be counted.
+                self.unsimulated_pods[owner] = 0
             return False
         self.create_claims(allowed_ephemeral_claims(pod, self.snapshot))
         if device_claims:
@@ -387,7 +211,7 @@ class World:
         self.cache.put_waiting(view)
         self.enqueue(live)
         if owner is not None and self.busy_for == owner:
-            self.busy_for = None
+            self.busy_for = None  # the scheduler was paused until this pod exists: see `wake`
         return True
 
     def create_bare_pod(self, arriving: Pod) -> None:
@@ -407,7 +231,8 @@ class World:
         """Delete a pod gracefully.
 
         A pod that has no node or has ended is removed at once. `grace_seconds` overrides the pod's
-        own grace period, and 0 removes the pod at once.
+        own grace period, and 0 removes the pod at once. `why` is a clause for reports. `by` is
+        what disrupts the pod, such as an eviction; None if its own controller deletes it.
         """
         live = self.store.pods.get(key)
         if live is None or live.terminating:
@@ -421,20 +246,27 @@ class World:
             pod = pod.with_spec(termination_grace_period_seconds=grace_seconds)
         pod = replace(pod, metadata=replace(pod.metadata, deletion_timestamp=self.timestamp()))
         if by is Disruption.PREEMPTED:
-            target = PodCondition("DisruptionTarget", "True", "PreemptionByScheduler")
-            conditions = (*pod.status.conditions, target)
+            # The scheduler adds this condition to its victims before it deletes them.
+            condition = PodCondition("DisruptionTarget", "True", "PreemptionByScheduler")
+            conditions = (*pod.status.conditions, condition)
             pod = replace(pod, status=replace(pod.status, conditions=conditions))
         live = self.update_pod(live, pod)
         if self.is_dead(live.node):
+            # No kubelet will stop the pod. But a quota ignores a pod that is stuck Terminating.
             self._retry_blocked_controllers(live)
         else:
             seconds = self.timing.stop(pod)
-            seconds = seconds if grace_seconds is None else min(seconds, grace_seconds)
+            if grace_seconds is not None:
+                seconds = min(seconds, grace_seconds)
             self.event_queue.add(self.now + seconds, STOPPED, key, live.uid)
         self.notify_pod_changed(live)
 
     def remove(self, key: str, *, with_node: bool = False) -> None:
-        """Remove the pod object, unless a finalizer keeps it and its node stays."""
+        """Remove the pod object, and release its volumes, devices and room.
+
+        A pod with a finalizer stays, unless `with_node` says that it is removed along with its
+        node.
+        """
         live = self.store.pods[key]
         if live.pod.holding_finalizers and not with_node:
             return
@@ -444,17 +276,23 @@ class World:
         self._detach(live)
         self.cache.set_snapshot(delete_claims(live.pod, self.snapshot, self.store))
         self._free_devices(live.pod)
-        on_node = bool(live.node) and not live.terminal
+        occupied_node = bool(live.node) and not live.terminal
         if not live.terminal:
             self._remove_from_cluster(live)
-        if not (live.terminal and live.terminating):  # count/pods includes a finished pod
+        # A deleted pod has left the quota when it stopped. A pod that has finished without being
+        # deleted still counts towards "count/pods" until now.
+        if not (live.terminal and live.terminating):
             self._retry_blocked_controllers(live)
         self.notify_pod_changed(live)
-        if on_node or live.pod.status.nominated_node_name:
+        # The scheduler also keeps room for a pod that is nominated for a node.
+        if occupied_node or live.pod.status.nominated_node_name:
             self.wake(live)
 
     def update_pod(self, live: LivePod, pod: Pod, **fields: Any) -> LivePod:
-        """Update a pod in the object store and in the scheduler's view of the cluster."""
+        """Replace the pod object of `live`, in the store and in the scheduler's view.
+
+        `fields` are further fields of the `LivePod` to change. Return the updated `LivePod`.
+        """
         view = self.views.of(pod)
         updated = replace(live, view=view, **fields)
         self.store.pods.put(updated)
@@ -463,8 +301,8 @@ class World:
             self.cache.put_waiting(view)
             self.queue.update(view)
         elif node is not None and not pod.terminal:
-            others = self.views.without(node, (live.view,))
-            self.cache.update_node(self.views.with_pod(others, view))
+            node_without_pod = self.views.without(node, (live.view,))
+            self.cache.update_node(self.views.with_pod(node_without_pod, view))
         return updated
 
     def update_in_place(self, live: LivePod, pod: Pod, *, restarts: bool) -> LivePod:
@@ -475,7 +313,7 @@ class World:
         return live
 
     def bind(self, live: LivePod, node: str) -> LivePod:
-        """Bind a pending pod to a node."""
+        """Bind a pending pod to a node, and return the bound pod."""
         status = replace(live.pod.status, nominated_node_name="")
         pod = live.pod.with_spec(node_name=node)
         view = self.views.of(replace(pod, status=status))
@@ -488,6 +326,7 @@ class World:
         self.policy.on_assumed(self, bound)
         self.record("bound", bound)
         self.notify_pod_changed(live)
+        # A bound pod can help pending pods too, such as those with an affinity to it.
         self._requeue(PodEvent(PodChangeKind.ADDED, view))
         return bound
 
@@ -502,22 +341,23 @@ class World:
 
     def make_ready(self, live: LivePod) -> None:
         """Mark the pod as Running, and Ready unless `never_ready` or `recovery` rules that out."""
-        fails = self.never_ready(live) or (
+        stays_unready = self.never_ready(live) or (
             self.recovery is Recovery.NONE
             and self.store.workload_of(live) in self.watched
             and self.initial.unready.inherits_fault(live, self.store)
         )
-        ready_since = None if fails else self.now
+        ready_since = None if stays_unready else self.now
         status = replace(live.pod.status, phase="Running", start_time=self.timestamp())
         live = self.update_pod(live, replace(live.pod, status=status), ready_since=ready_since)
         self.notify_pod_changed(live)
         self.record("ready" if live.ready else "not-ready", live)
         if not self.syncs_ready_daemons and live.owner and is_one_per_node(live.pod):
             self.dirty.pop(live.owner, None)
+        # If the pod serves a webhook, the controllers that were refused may now succeed.
         if self.blocked.reasons and self.webhooks.is_endpoint(live):
             for namespace in sorted({owner.namespace for owner in self.blocked.reasons}):
-                for owner, at in self.blocked.plan_retries(namespace, self.now, self.choose):
-                    self.event_queue.add(at, RESYNC, owner)
+                for owner, retry_at in self.blocked.plan_retries(namespace, self.now, self.choose):
+                    self.event_queue.add(retry_at, RESYNC, owner)
 
     def set_terminal_phase(self, live: LivePod, phase: str, reason: str = "") -> None:
         """Move a pod to a terminal phase, which frees its resources for the scheduler."""
@@ -552,50 +392,63 @@ class World:
 
         This is called when the pod `live` stops counting towards the quota.
         """
-        for owner, at in self.blocked.plan_retries(live.pod.namespace, self.now, self.choose):
-            self.event_queue.add(at, RESYNC, owner)
-            if at - self.now >= MIN_REPORTED_BACKOFF_SECONDS:
-                self.record("backoff", live, until=at)
+        for owner, retry_at in self.blocked.plan_retries(live.pod.namespace, self.now, self.choose):
+            self.event_queue.add(retry_at, RESYNC, owner)
+            if retry_at - self.now >= MIN_REPORTED_BACKOFF_SECONDS:
+                self.record("backoff", live, until=retry_at)
+
+    # Races, and retries of pending pods
 
     @property
     def has_races(self) -> bool:
-        return self._has_races(len(self.watched))  # it only grows
+        """Whether any workload under test is of a kind for which races are simulated."""
+        # `watched` only grows, so a cached answer holds as long as its size is the same.
+        return self._watches_racing_kind(len(self.watched))
 
     def happens(self, race: Race, owner: Owner | None) -> bool:
-        """Return whether a race of this workload's pods ends as its name says."""
-        is_tried = owner is not None and owner.kind in RACING_KINDS and owner in self.watched
-        return is_tried and self.choices.decide(race) == 1
+        """Return whether the event that `race` names happens this time to the pods of `owner`.
+
+        The answer is a choice that differs between orders of events. It is always False unless
+        `owner` is under test and is of one of the `RACING_KINDS`.
+        """
+        is_simulated = owner is not None and owner.kind in RACING_KINDS and owner in self.watched
+        return is_simulated and self.choices.decide(race) == 1
 
     def _requeue(self, event: PodEvent) -> tuple[PodView, ...]:
-        """Requeue the pods that an event may help, and return them.
-
-        A race may delay the old ones.
-        """
+        """Requeue the pending pods that an event may help, and return them."""
         woken = self.queue.move(event, self.now)
-        pods = self.store.pods
-        if not (woken and self.has_races):
-            return woken
-        old = (pod for pod in woken if pod.key in pods and self.initial.has(pods[pod.key]))
-        waiting = filter(None, map(pods.get, self.cache.waiting))
-        new = (live for live in waiting if not self.initial.has(live))
-        race = Race.NEW_POD_OVERTAKES
-        owners = self.watched if race in self.choices.races else (live.owner for live in new)
-        if (first := next(old, None)) and any(self.happens(race, owner) for owner in owners):
-            for previous in (first, *old):
-                self.queue.restart_backoff(previous.key, self.now)
+        if woken and self.has_races:
+            self._let_new_pods_overtake(woken)
         return woken
 
+    def _let_new_pods_overtake(self, woken: tuple[PodView, ...]) -> None:
+        """Put the snapshot's pods among `woken` into back-off, if new pods win their race."""
+        pods = self.store.pods
+        old_pods = [view for view in woken if view.key in pods and self.initial.has(pods[view.key])]
+        if not old_pods:
+            return
+        race = Race.NEW_POD_OVERTAKES
+        # The race first comes up when a new pod is waiting. From then on, it is decided each time.
+        owners: Iterable[Owner | None] = self.watched
+        if race not in self.choices.races:
+            waiting = filter(None, map(pods.get, self.cache.waiting))
+            owners = (live.owner for live in waiting if not self.initial.has(live))
+        if any(self.happens(race, owner) for owner in owners):
+            for view in old_pods:
+                self.queue.restart_backoff(view.key, self.now)
+
     def wake(self, live: LivePod) -> None:
-        """Tell the scheduling queue that a pod has left its node."""
+        """Tell the scheduling queue that a pod has left its node, so that it retries others."""
         woken = self._requeue(PodEvent(PodChangeKind.DELETED, live.view))
         if woken:
             self.record("woken", live, pods=len(woken))
-        # The scheduler is idle and tries them at once, or busy until the replacement exists.
-        if (
+        # Kubernetes leaves open what comes first. An idle scheduler tries the pending pods at once.
+        # A busy one gets to them only after the controller has created the pod's replacement.
+        replacement_may_come_first = (
             self.queue.has_work
             and live.owner in self.watched
             and self.busy_for is None
             and live.terminating
-            and self.choose(2) == 1
-        ):
+        )
+        if replacement_may_come_first and self.choose(2) == 1:
             self.busy_for = live.owner

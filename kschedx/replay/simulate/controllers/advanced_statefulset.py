@@ -1,4 +1,8 @@
-"""OpenKruise's StatefulSet: pods are created as by the built-in one, and replaced by a row's rules.
+"""Simulates the controller of OpenKruise's Advanced StatefulSet.
+
+It creates and deletes pods like the built-in controller in `statefulset.py`, but has its own
+rolling update: it can update a pod in place, and a lifecycle hook can make a pod wait. The order of
+the update comes from `next_deletions`, which also serves the operators of databases.
 
 Upstream: openkruise/kruise pkg/controller/statefulset/stateful_set_control.go
 rollingUpdateStatefulsetPods (1.9).
@@ -20,12 +24,14 @@ from kschedx.replay.simulate.controllers.kruise import (
     hook_wait,
     needs_recreation,
 )
-from kschedx.replay.simulate.controllers.ordered import Slot, next_deletions
+from kschedx.replay.simulate.controllers.operator_order import Slot, next_deletions
 from kschedx.replay.simulate.controllers.statefulset import StatefulSetController, StatefulSetSync
 from kschedx.replay.simulate.live_pod import LivePod
 
 
-class _Sync(StatefulSetSync):
+class _AdvancedSync(StatefulSetSync):
+    """One reconciliation of an Advanced StatefulSet."""
+
     item: AdvancedStatefulSet
 
     def run(self) -> None:
@@ -38,31 +44,41 @@ class _Sync(StatefulSetSync):
         return False
 
     def unavailable(self, live: LivePod | None) -> bool:
+        """Whether the pod is missing, terminating, held by a lifecycle hook, or not available."""
         if live is None or live.terminating or blocked_state(self.world, live):
             return True
         return not self.available(live)
 
     def update(self) -> None:
+        """Update the next outdated pods of a rolling update, in place or by deleting them."""
         item = self.item
         world = self.world
         if item.paused:
             return
-        row = replace(ADVANCED_STATEFUL_SET, max_unavailable=item.max_unavailable_of(item.replicas))
+        max_unavailable = item.max_unavailable_of(item.replicas)
+        rules = replace(ADVANCED_STATEFUL_SET, max_unavailable=max_unavailable)
+
+        # A slot is the place of one pod in the order of the update, the highest index first.
+        # `replicas` may be huge, so the loop is limited to the number of pods in the cluster.
         slots = []
         for index in reversed(range(min(self.spec.replicas, len(world.store.pods)))):
             live = self.current_pod(index)
-            outdated = live is not None and index >= self.spec.partition and self.outdated(live)
+            needs_update = live is not None and index >= self.spec.partition and self.outdated(live)
             if live is not None and self.unavailable(live):
-                live = replace(live, ready_since=None)  # it is down until minReadySeconds are over
-            slots.append(Slot(row.roles[0], live, outdated))
+                # A slot looks only at readiness, so a Ready pod that is unavailable, as during
+                # minReadySeconds, is passed to it as not Ready.
+                live = replace(live, ready_since=None)
+            slots.append(Slot(rules.roles[0], live, needs_update))
+
         unordered = item.rolling_update.unordered_update
-        for live in list(next_deletions(slots, row)):
+        for live in list(next_deletions(slots, rules)):
             if blocked_state(world, live) == PREPARING_DELETE:
-                continue
+                continue  # its deletion has begun, and waits for the preDelete hook
             if unordered is not None and unordered.priority_strategy is not None:
                 world.not_checked[str(self.owner)] = Unknown.NOT_MODELLED.of("its priorityStrategy")
             policy = item.pod_update_policy
             revision = self.revision(live)
+            # This call also makes the update in place, if that is possible.
             if needs_recreation(world, live, policy, self.revisions, revision):
                 world.delete(live.key, why="its revision is old")
 
@@ -70,7 +86,7 @@ class _Sync(StatefulSetSync):
 class AdvancedStatefulSetController(StatefulSetController):
     """Creates and updates the numbered pods of OpenKruise's StatefulSet, if possible in place."""
 
-    sync_type: ClassVar[type[StatefulSetSync]] = _Sync
+    sync_type: ClassVar[type[StatefulSetSync]] = _AdvancedSync
 
     def stated_assumptions(self) -> Iterator[str]:
         return assumptions_of(self.world, self.item)

@@ -1,7 +1,9 @@
 """The base class of simulated controllers, such as the one for Deployments.
 
-A controller simulates how one kind of workload behaves over time. Facts about a kind that need no
-simulation are in `model/api/workloads/workload.py`.
+To predict a rollout or a drain, kschedx runs a model of each workload's controller in a `World`,
+the state of one simulation. A controller creates and deletes pods in `sync`. Most of its other
+methods describe its state for the report, and their defaults mean "nothing to say". Facts about a
+kind that need no simulation are in `model/api/workloads/workload.py`.
 """
 
 from abc import ABC, abstractmethod
@@ -27,6 +29,7 @@ class MissedDeadline(Record):
     """A progress deadline that a rollout has missed."""
 
     at: Seconds
+    """The second of the simulation at which the deadline runs out."""
     deadline_seconds: int
 
 
@@ -38,7 +41,7 @@ class Controller(ABC, Generic[W]):
     """
 
     basis: Basis = Basis.SOURCE
-    """How the controller is known. Every answer about a rollout states it."""
+    """How kschedx knows what the real controller does. Every answer about a rollout states it."""
     awaited_state: ClassVar[str] = "available"
     """The state that a new pod must reach before the rollout continues.
 
@@ -61,6 +64,7 @@ class Controller(ABC, Generic[W]):
 
     @property
     def item(self) -> W:
+        """The workload that this controller manages, as it is stored now."""
         return cast("W", self.world.store.workloads[self.owner])
 
     @abstractmethod
@@ -73,7 +77,7 @@ class Controller(ABC, Generic[W]):
     def create_pod(self, template: PodTemplate, labels: Mapping[str, str]) -> bool:
         """Create a pod from `template`, with a generated name and the extra `labels`.
 
-        Returns False if a quota forbids the pod.
+        Return False if the API server refuses the pod, for example because of a quota.
         """
         world = self.world
         item = self.item
@@ -85,6 +89,7 @@ class Controller(ABC, Generic[W]):
         return self.item.replicas
 
     def updated_pods(self, pods: Sequence[LivePod]) -> Sequence[LivePod]:
+        """Return those of `pods` that have the workload's current template."""
         return [live for live in pods if self.has_template(live, self.item.template)]
 
     def has_template(self, live: LivePod, template: PodTemplate) -> bool:
@@ -102,8 +107,8 @@ class Controller(ABC, Generic[W]):
     def outside_wait(self) -> OutsideWait | None:
         """Return what the controller waits for in the snapshot, such as a hook; None if nothing.
 
-        Something that is not simulated ends such a wait. `World.keeps_waiting` says whether it
-        lasts.
+        Only something outside the simulation, such as another program, can end such a wait. The
+        simulation assumes that it ends at once, unless `World.keeps_waiting` is set.
         """
         return None
 
@@ -115,11 +120,14 @@ class Controller(ABC, Generic[W]):
         return False
 
     def unchanged_pods(self) -> int:
-        """Return the number of pods to which the change does not apply, such as another pool's."""
+        """Return the number of the workload's pods that the change does not affect.
+
+        An example is the pods of an operator's other node pools, if only one pool is changed.
+        """
         return 0
 
     def method(self) -> str:
-        """Return a clause on how the pods are replaced; empty if the kind makes that clear."""
+        """Return a clause on how the pods are replaced; empty if the workload's kind implies it."""
         return ""
 
     def stated_assumptions(self) -> Iterable[str]:
@@ -143,7 +151,7 @@ class Controller(ABC, Generic[W]):
         return ()
 
     def strategy_step(self) -> StrategyStep | None:
-        """Return the step that the update has reached; None for a kind without named steps."""
+        """Return the step that the update has reached, as in a canary; None if it has no steps."""
         return None
 
     def update_assumptions(self) -> Iterator[str]:
@@ -152,12 +160,18 @@ class Controller(ABC, Generic[W]):
 
     @property
     def written_from_source(self) -> tuple[str, ...]:
-        """Features in use that, unlike the rest, were not compared with the real controller."""
+        """The features in use whose model was not compared with the real controller.
+
+        They were written from its source code. `basis` applies to all other features.
+        """
         return ()
 
     @property
     def aborts_after(self) -> int | None:
-        """The seconds without progress after which the update is now due to be aborted, or None."""
+        """The seconds without progress after which the controller aborts this update.
+
+        None if no abort is due in the update's current state.
+        """
         return None
 
     def abort(self) -> None:
@@ -166,10 +180,11 @@ class Controller(ABC, Generic[W]):
 
 
 def cap_pods_to_create(world: World, owner: Owner, existing: int, missing: int) -> int:
-    """Return how many pods to create for a controller, without exceeding its pod limit.
+    """Return how many of a controller's missing pods to create in the simulation.
 
-    The controller has `existing` pods and wants `missing` more. Pods beyond the limit are only
-    counted, in `World.unsimulated_pods`.
+    The controller has `existing` pods and wants `missing` more. A manifest may ask for far more
+    replicas than can be simulated, so the pods beyond `pod_limit` are only counted, in
+    `World.unsimulated_pods`.
     """
     count = min(missing, max(pod_limit(world, owner, existing + missing) - existing, 0))
     world.unsimulated_pods[owner] = missing - count
@@ -185,7 +200,9 @@ def resync_when_available(
     """
     if not min_ready_seconds:
         return
-    times = [live.ready_since + min_ready_seconds for live in pods if live.ready_since is not None]
-    due = [time for time in times if time > world.now]
-    if due:
-        world.event_queue.add(min(due), RESYNC, owner)
+    available_times = [
+        live.ready_since + min_ready_seconds for live in pods if live.ready_since is not None
+    ]
+    future_times = [time for time in available_times if time > world.now]
+    if future_times:
+        world.event_queue.add(min(future_times), RESYNC, owner)

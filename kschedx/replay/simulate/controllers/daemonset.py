@@ -1,4 +1,9 @@
-"""The DaemonSet controller, which keeps one pod on each eligible node and updates them in turn.
+"""Simulates the DaemonSet controller, which keeps one pod on each eligible node.
+
+It helps to predict whether the rollout of a DaemonSet gets stuck, for example on a node that has no
+room for the new pod. `DaemonSetController`, at the end of the file, is the entry point. A rollout
+takes several syncs for each node, and a cluster may have thousands of nodes. So `_IncrementalSync`,
+which does the work, examines only the nodes on which something has changed.
 
 Upstream: pkg/controller/daemon/{daemon_controller,update}.go, util/daemonset_util.go (v1.35.4).
 Differences: failed pods are replaced without the exponential back-off.
@@ -40,21 +45,24 @@ from kschedx.replay.simulate.world import World
 
 
 def _hash_of(revision: ControllerRevision, item: DaemonSet) -> str:
+    """Return the hash by which the DaemonSet's pods name this revision in their label."""
     label = revision.metadata.labels.get(REVISION_LABEL)
     return label or revision.name.removeprefix(f"{item.name}-")
 
 
 def _target_node(live: LivePod) -> str:
+    """Return the name of the pod's node, or of the node to which its affinity pins it."""
     return live.node or target_node_of(live.pod)
 
 
-def _stays_on(world: World, item: DaemonSet, node: str) -> bool:
+def _may_stay_on(world: World, item: DaemonSet, node: str) -> bool:
     """Return whether an existing pod of the DaemonSet may stay on the node.
 
     Upstream: shouldContinueRunning.
     """
     view = world.cache.node(node)
     spec = item.spec.template.spec
+    # Of the taints, only NoExecute ones count. NoSchedule keeps only new pods away.
     return (
         view is not None
         and spec.node_name in ("", node)
@@ -63,7 +71,7 @@ def _stays_on(world: World, item: DaemonSet, node: str) -> bool:
     )
 
 
-class _State(enum.Enum):
+class _NodeState(enum.Enum):
     """The state of a node in a DaemonSet's rolling update. A node can be in several states."""
 
     CANDIDATE = enum.auto()
@@ -73,42 +81,53 @@ class _State(enum.Enum):
     IN_PROGRESS = enum.auto()
     """The node counts towards maxUnavailable or maxSurge."""
     AVAILABLE = enum.auto()
+    """The node's old pod is available, or else its new pod. This is tracked only with maxSurge."""
     UNWANTED = enum.auto()
     """The node has an old pod but should not run one."""
 
 
 class _SettledPods:
-    """The pods of a DaemonSet that need nothing in the snapshot. Simulations share this index.
+    """The pods of a DaemonSet that the controller has no reason to touch at the start.
 
-    Each is available, up to date, and on a node that should run it.
+    Each is available, up to date, and on a node that should run it. All simulations of one snapshot
+    (the cluster as it was read) share this index, so that none has to examine every node.
     """
 
     def __init__(self, world: World, item: DaemonSet, revisions: Revisions) -> None:
         self.inputs = item, revisions
+        """The DaemonSet and the revisions for which this index is valid."""
         self.snapshot = world.snapshot
         self.should_run = set(DaemonNodes.of(item).names_in(world.cluster))
+        """The names of the nodes that should run a pod of the DaemonSet."""
         self.on_node: dict[str, Sequence[LivePod]] = {}
+        """The settled pod of each node that has one, by node name."""
         self.node_of: dict[str, str] = {}
+        """The node name of each settled pod, by pod key."""
         self.other_pods: list[str] = []
+        """The keys of the DaemonSet's pods that are not settled."""
         self.other_nodes = set(self.should_run)
+        """The nodes in `should_run` that have no settled pod."""
         for live in world.store.pods.as_in_snapshot(Owner.of(item)):
-            is_available = live.active and live.available(item.spec.min_ready_seconds, 0)
+            is_available = live.active and live.available(item.spec.min_ready_seconds, now=0)
             if is_available and live.node in self.other_nodes and not _is_outdated(live, revisions):
-                self.on_node[live.node], self.node_of[live.key] = (live,), live.node
+                self.on_node[live.node] = (live,)
+                self.node_of[live.key] = live.node
                 self.other_nodes.remove(live.node)
             else:
                 self.other_pods.append(live.key)
 
     @classmethod
     def of(cls, world: World, item: DaemonSet, revisions: Revisions) -> Self:
+        """Return the shared index, and build it first if there is none for these arguments."""
         key = cls, Owner.of(item)
-        known: Self | None = world.initial.shared.get(key)
-        if known is None or known.inputs != (item, revisions):
-            known = world.initial.shared[key] = cls(world, item, revisions)
-        return known
+        cached: Self | None = world.initial.shared.get(key)
+        if cached is None or cached.inputs != (item, revisions):
+            cached = world.initial.shared[key] = cls(world, item, revisions)
+        return cached
 
 
 def _is_outdated(live: LivePod, revisions: Revisions) -> bool:
+    # A pod without a revision label counts as having the current revision.
     return (live.revision or revisions.current) != revisions.update
 
 
@@ -129,12 +148,17 @@ class _IncrementalSync:
         """The snapshot whose nodes `should_run` is based on."""
         self.tolerations = all_tolerations(item)
         self.should_run = settled.should_run.copy()
+        """The names of the nodes that should run a pod of the DaemonSet."""
         self.limits = item.limits(len(self.should_run))
+        """maxSurge and maxUnavailable, as numbers of nodes."""
         self.on_node = settled.on_node.copy()
+        """The DaemonSet's pods that are on each node or pinned to it, by node name."""
         self.old_pods: set[str] = set()
+        """The keys of the pods that do not have the newest revision."""
         self.due = settled.other_nodes.copy()
         """Names of the nodes that the next sync has to examine."""
-        self.nodes_in: dict[_State, set[str]] = {state: set() for state in _State}
+        self.nodes_in: dict[_NodeState, set[str]] = {state: set() for state in _NodeState}
+        """The names of the nodes in each state of the rolling update."""
         self._node_of = settled.node_of.copy()
         self._events_seen = len(world.events)
         for key in world.store.pods.changed_keys().union(settled.other_pods):
@@ -143,6 +167,7 @@ class _IncrementalSync:
             self.due.update(self.on_node)
 
     def is_current(self, item: DaemonSet, revisions: Revisions) -> bool:
+        """Return whether this instance is still valid for the DaemonSet and its revisions."""
         return self.item is item and self.revisions == revisions
 
     def _follow_nodes(self) -> None:
@@ -151,17 +176,20 @@ class _IncrementalSync:
         self._snapshot = self.world.snapshot
         if not changed:
             return
-        wanted = DaemonNodes.of(self.item)
+        eligible_nodes = DaemonNodes.of(self.item)
         nodes = self.world.cluster.nodes
         self.should_run.difference_update(changed)
-        self.should_run.update(n for n in changed if n in nodes and wanted.include(nodes[n]))
+        self.should_run.update(
+            name for name in changed if name in nodes and eligible_nodes.include(nodes[name])
+        )
         self.due.update(changed)
-        before = self.limits
+        old_limits = self.limits
         self.limits = self.item.limits(len(self.should_run))
-        if bool(before.max_surge) != bool(self.limits.max_surge):
+        # The states of the nodes follow different rules with and without maxSurge.
+        if bool(old_limits.max_surge) != bool(self.limits.max_surge):
             self.due.update(self.should_run, self.on_node)
 
-    def _catch_up(self) -> None:
+    def _follow_pods(self) -> None:
         """Update the index of pods by node from the events since the last call."""
         for event in self.world.events[self._events_seen :]:
             if event.pod.owner == self.owner:
@@ -180,6 +208,7 @@ class _IncrementalSync:
         if self.outdated(live):
             self.old_pods.add(key)
         node = _target_node(live)
+        # A deleted pod that has stopped no longer takes up its node's place.
         if node and not (live.terminal and live.terminating):
             self._node_of[key] = node
             self.on_node[node] = sorted((*self.on_node.get(node, ()), live), key=attrgetter("key"))
@@ -192,15 +221,19 @@ class _IncrementalSync:
         return _is_outdated(live, self.revisions)
 
     def run(self) -> None:
+        """Perform one sync."""
         self._follow_nodes()
-        self._catch_up()
-        # The rolling step waits until every node has the pods that it should have.
-        if not self._manage():
+        self._follow_pods()
+        # The rolling update waits until every node has the pods that it should have.
+        has_changed_pods = self._manage()
+        if not has_changed_pods:
             self._update_states()
             if self.item.replaces_pods:
-                roll = self._surge if self.limits.max_surge else self._replace
-                roll()
-        self._catch_up()
+                if self.limits.max_surge:
+                    self._roll_with_surge()
+                else:
+                    self._roll_without_surge()
+        self._follow_pods()
         pods = (live for name in self.due for live in self.on_node.get(name, ()))
         resync_when_available(self.world, self.owner, pods, self.item.spec.min_ready_seconds)
 
@@ -210,7 +243,7 @@ class _IncrementalSync:
         Returns whether any pod was missing or surplus. Upstream: manage.
         """
         nodes_needing_pod: list[str] = []
-        to_delete: dict[str, str] = {}
+        to_delete: dict[str, str] = {}  # the reason for each pod, by key
         for name in sorted(self.due):
             pods = self.on_node.get(name, [])
             if len(pods) == 1 and pods[0].active and name in self.should_run:
@@ -218,29 +251,37 @@ class _IncrementalSync:
             alive = [live for live in pods if not live.terminating]
             if name in self.should_run and not pods:
                 nodes_needing_pod.append(name)
-            elif name in self.should_run or _stays_on(self.world, self.item, name):
+            elif name in self.should_run or _may_stay_on(self.world, self.item, name):
                 ended = [live for live in alive if live.terminal]
                 to_delete |= {live.key: "it has ended" for live in ended}
+                # Of several pods on a node, the oldest one that is bound to it is kept.
                 running = sorted(
                     (live for live in alive if not live.terminal),
                     key=lambda live: (not live.node, live.created, live.key),
                 )
+                # Like Kubernetes, this asks for one node only whether any surge is allowed.
                 if self.item.limits(1).max_surge == 0:
                     to_delete |= {live.key: "one too many on its node" for live in running[1:]}
                 elif running:
                     to_delete |= self._surplus_with_surge(running)
                 elif name in self.should_run:
+                    # With maxSurge, a new pod does not wait for a terminating one.
                     nodes_needing_pod.append(name)
             else:
-                # A node that is gone takes its pods along; the scheduler's are left over.
-                left = alive if name in self.world.cluster.nodes else []
-                left = left or [live for live in alive if not live.node]
-                to_delete |= {live.key: "its node should not run it" for live in left}
+                unwanted = self._pods_to_take_off(name, alive)
+                to_delete |= {live.key: "its node should not run it" for live in unwanted}
         for name in nodes_needing_pod:
             self._create(name)
         for key, why in to_delete.items():
             self.world.delete(key, why=why)
         return bool(nodes_needing_pod or to_delete)
+
+    def _pods_to_take_off(self, node: str, pods: list[LivePod]) -> list[LivePod]:
+        """Return which of these pods the controller deletes, as their node should run none."""
+        if node in self.world.cluster.nodes:
+            return pods
+        # The pods that were bound to a removed node go with it. Those pinned to it are left over.
+        return [live for live in pods if not live.node]
 
     def _surplus_with_surge(self, running: list[LivePod]) -> dict[str, str]:
         """Return the pods to delete from one node when maxSurge is set, each with the reason.
@@ -250,20 +291,20 @@ class _IncrementalSync:
         """
         new = [live for live in running if not self.outdated(live)]
         old = [live for live in running if self.outdated(live)]
-        to_delete = dict.fromkeys(
-            (live.key for live in (*new[1:], *old[1:])), "one too many on its node"
-        )
+        duplicates = new[1:] + old[1:]
+        to_delete = {live.key: "one too many on its node" for live in duplicates}
         if new and old and not old[0].ready:
             to_delete[old[0].key] = "it is not ready and has a successor"
         elif new and old and self.available(new[0]):
             to_delete[old[0].key] = "its successor is available"
         return to_delete
 
-    def _by_revision(self, node: str) -> tuple[list[LivePod], list[LivePod]]:
+    def _new_and_old_pods(self, node: str) -> tuple[list[LivePod], list[LivePod]]:
         """Return the node's new pods and its old pods. Upstream: findUpdatedPodsOnNode."""
         pods = [live for live in self.on_node.get(node, []) if not live.terminating]
+        new = [live for live in pods if not self.outdated(live)]
         old = [live for live in pods if self.outdated(live)]
-        return [live for live in pods if not self.outdated(live)], old
+        return new, old
 
     def _update_states(self) -> None:
         """Recompute the rolling-update state of each node that is due for a sync.
@@ -274,42 +315,51 @@ class _IncrementalSync:
         self.due = set()
         for names in self.nodes_in.values():
             names -= due
-        states = self._states_with_surge if self.limits.max_surge else self._states_without_surge
+        states_of_node = (
+            self._states_with_surge if self.limits.max_surge else self._states_without_surge
+        )
         for name in due:
             pods = self.on_node.get(name, [])
-            # The states only decide which old pod is next, and no pod becomes old.
-            for state in (
-                states(name) if self.old_pods and (pods or name in self.should_run) else ()
-            ):
-                self.nodes_in[state].add(name)
+            # The states only decide which old pod is next. Without old pods they are not needed,
+            # because no pod becomes old while this instance is valid.
+            if self.old_pods and (pods or name in self.should_run):
+                for state in states_of_node(name):
+                    self.nodes_in[state].add(name)
             if any(live.ready and not self.available(live) for live in pods):
                 self.due.add(name)
 
-    def _states_without_surge(self, name: str) -> Iterator[_State]:
-        new, old = self._by_revision(name)
+    def _states_without_surge(self, name: str) -> Iterator[_NodeState]:
+        """Yield the states of a node if maxSurge is 0, so that old pods are deleted first."""
+        new, old = self._new_and_old_pods(name)
         pods = new + old
         if len(pods) != 1 or not self.available(pods[0]):
-            yield _State.IN_PROGRESS
+            yield _NodeState.IN_PROGRESS
         if len(pods) == 1 and old:
-            yield _State.CANDIDATE if self.available(old[0]) else _State.URGENT
+            yield _NodeState.CANDIDATE if self.available(old[0]) else _NodeState.URGENT
 
-    def _states_with_surge(self, name: str) -> Iterator[_State]:
-        new, old = self._by_revision(name)
-        if any(self.available(live) for live in (old or new)[:1]):
-            yield _State.AVAILABLE
+    def _states_with_surge(self, name: str) -> Iterator[_NodeState]:
+        """Yield the states of a node if new pods are created beside the old ones."""
+        new, old = self._new_and_old_pods(name)
+        serving = old or new
+        if serving and self.available(serving[0]):
+            yield _NodeState.AVAILABLE
         if old and new:
-            yield _State.IN_PROGRESS
+            yield _NodeState.IN_PROGRESS
         elif old and name not in self.should_run:
-            yield _State.UNWANTED
+            yield _NodeState.UNWANTED
         elif old:
-            yield _State.CANDIDATE if self.available(old[0]) else _State.URGENT
+            yield _NodeState.CANDIDATE if self.available(old[0]) else _NodeState.URGENT
 
-    def _old_pods_in(self, state: _State, limit: int | None = None) -> list[LivePod]:
+    def _old_pods_in(self, state: _NodeState, limit: int | None = None) -> list[LivePod]:
         """Return the outdated pod of each node that is in this rolling-update state.
 
         The pods are sorted by node name. At most `limit` are returned.
         """
-        return [self._by_revision(name)[1][0] for name in sorted(self.nodes_in[state])[:limit]]
+        pods = []
+        for name in sorted(self.nodes_in[state])[:limit]:
+            _, old = self._new_and_old_pods(name)
+            pods.append(old[0])
+        return pods
 
     def _choose_pods_to_replace(self, allowed: int, *, beside: bool) -> list[LivePod]:
         """Choose the old pods to replace now. The real controller picks them in random order.
@@ -317,11 +367,12 @@ class _IncrementalSync:
         `allowed` is the maxUnavailable or maxSurge limit. `beside` means that each replacement is
         created before its old pod is deleted.
         """
-        chosen = self._old_pods_in(_State.URGENT)
-        count = allowed - len(self.nodes_in[_State.IN_PROGRESS])
+        chosen = self._old_pods_in(_NodeState.URGENT)
+        count = allowed - len(self.nodes_in[_NodeState.IN_PROGRESS])
         if count <= 0:
             return chosen
-        candidates = self._old_pods_in(_State.CANDIDATE, count + MAX_EQUAL_PODS)
+        # `DeletionOrder` compares at most MAX_EQUAL_PODS pods for each choice.
+        candidates = self._old_pods_in(_NodeState.CANDIDATE, count + MAX_EQUAL_PODS)
         if len(candidates) <= count:
             return chosen + candidates
         replacement = self.world.cluster.view(self.world.admission.next_pod_of(self.item))
@@ -332,7 +383,7 @@ class _IncrementalSync:
             chosen.append(live)
         return chosen
 
-    def _replace(self) -> None:
+    def _roll_without_surge(self) -> None:
         """Delete the next old pods before their replacements exist (maxSurge 0).
 
         Upstream: rollingUpdate.
@@ -340,16 +391,17 @@ class _IncrementalSync:
         for live in self._choose_pods_to_replace(self.limits.max_unavailable, beside=False):
             self.world.delete(live.key, why="its revision is old")
 
-    def _surge(self) -> None:
+    def _roll_with_surge(self) -> None:
         """Create the next replacement pods beside the old pods (maxSurge above 0)."""
         for live in self._choose_pods_to_replace(self.limits.max_surge, beside=True):
             self._create(_target_node(live))
-        # On nodes that should run none, they stay until enough are available on the others.
-        elsewhere = self._old_pods_in(_State.UNWANTED)
-        more = max(len(self.nodes_in[_State.AVAILABLE]) - len(self.should_run), 0)
-        gone = [live for live in elsewhere if not self.available(live)]
-        gone += [live for live in elsewhere if self.available(live)][:more]
-        for live in gone:
+        # Old pods on nodes that should run none get no replacement there. The available ones are
+        # deleted only as far as more pods are available than the DaemonSet wants.
+        unwanted = self._old_pods_in(_NodeState.UNWANTED)
+        spare = max(len(self.nodes_in[_NodeState.AVAILABLE]) - len(self.should_run), 0)
+        unavailable = [live for live in unwanted if not self.available(live)]
+        available = [live for live in unwanted if self.available(live)]
+        for live in unavailable + available[:spare]:
             self.world.delete(live.key, why="its node should not run it")
 
     def is_sure_to_complete(self) -> bool:
@@ -358,9 +410,10 @@ class _IncrementalSync:
         Each node can be checked on its own, unless the new pods have rules about other nodes.
         """
         world = self.world
-        pods = [live for there in self.on_node.values() for live in there]
+        pods = [live for node_pods in self.on_node.values() for live in node_pods]
         if not self.item.replaces_pods or not all(map(self._will_proceed, pods)):
             return False
+        # One pod that the simulation has created, freed from its node, stands for all new pods.
         created = (live for live in pods if live.key not in world.initial.store.pods)
         example = next(created, None)
         if example is None or world.scheduler.reads_beyond_node(example.view, world.cluster):
@@ -369,12 +422,16 @@ class _IncrementalSync:
         rules = world.scheduler.rules(unpinned, world.cluster)
         new_pod = replace(example, view=unpinned)
 
-        def accepts(name: str) -> bool:
+        def has_or_accepts_new_pod(name: str) -> bool:
+            new, _ = self._new_and_old_pods(name)
+            if new:
+                return True
+            # With maxSurge, the new pod must fit beside the old one.
             leaving = () if self.limits.max_surge else self.on_node.get(name, ())
             node = world.cluster.nodes[name].without(live.view for live in leaving)
             return rules.fits(node) and admission_failure(new_pod, node) is None
 
-        return all(self._by_revision(name)[0] or accepts(name) for name in self.should_run)
+        return all(has_or_accepts_new_pod(name) for name in self.should_run)
 
     def _will_proceed(self, live: LivePod) -> bool:
         """Return whether the pod can stop if it is old, and gets Ready if it is new."""
@@ -383,10 +440,12 @@ class _IncrementalSync:
             return False
         if live.stuck or live.pod.holding_finalizers:
             return False
+        # A pod that was not Ready in the snapshot may never become Ready.
         starts = live.ready or live.key not in world.initial.store.pods
         return self.outdated(live) or (starts and live.node in self.should_run)
 
     def _create(self, node: str) -> None:
+        """Create a pod of the newest revision, with an affinity that pins it to the node."""
         template = self.item.spec.template
         name = f"{self.item.name}-{pod_suffix(self.world.admission.next_serial())}"
         labels = {REVISION_LABEL: self.revisions.update}
@@ -416,7 +475,8 @@ class DaemonSetController(RevisionController[DaemonSet]):
             if revision.data.spec.template is not None
         }
         if history:
-            update = _hash_of(max(history, key=lambda r: (r.revision, r.name)), item)
+            newest = max(history, key=lambda revision: (revision.revision, revision.name))
+            update = _hash_of(newest, item)
         elif labels := [p.revision for p in self.world.store.pods_of(self.owner) if p.revision]:
             update = max(sorted(set(labels)), key=labels.count)
         else:

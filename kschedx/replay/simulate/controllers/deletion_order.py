@@ -1,7 +1,11 @@
-"""The choice of which pod a controller deletes first when several rank equally.
+"""Chooses which pod a simulated controller deletes first when several rank equally.
 
 Controllers leave this order open: a ReplicaSet sorts such pods unstably or by uid, and a DaemonSet
-iterates over a Go map. The order matters only if it changes which pending pods fit.
+iterates over a Go map. The order matters only if it changes which pending pods fit. For example, a
+rollout may get stuck if it first frees the one node that another workload's pod is waiting for. So
+the pods are grouped by the effect of their deletion, and `World.choose` picks a group. The
+simulation can then be repeated with the other choices.
+
 Upstream: none; every order chosen here is one that the real controllers allow.
 Differences: only requests and required node affinity are evaluated, and at most MAX_EQUAL_PODS pods
 are compared.
@@ -26,9 +30,9 @@ MAX_EQUAL_PODS: Final = 32
 MAX_WAITING_PODS: Final = 256
 """Maximum number of pending pods that are considered when choosing a pod to delete."""
 MAX_POD_SHAPES: Final = 16
-"""Maximum number of distinct pending pods that are checked against a node.
+"""Maximum number of shapes of pending pods that are checked against a node.
 
-Pods with the same requests and node affinity count as one.
+A pod's shape is its requests and its required node affinity.
 """
 
 
@@ -36,10 +40,11 @@ class _FitsAfterDeletion(NamedTuple):
     """Which pods would fit a node after one pod is deleted from it."""
 
     others: tuple[bool, ...]
-    """One flag for each pending pod of other workloads."""
+    """Whether the pending pods of other workloads would fit, with one flag for each shape."""
     replacement: bool
+    """Whether the deleted pod's replacement would fit; True if it gets no replacement."""
     room_may_return: bool
-    """Whether one of the others replaces a pod on this node, which frees room again."""
+    """Whether a pending pod that would fit is to replace a pod on this node, which frees room."""
 
 
 class DeletionOrder:
@@ -58,9 +63,11 @@ class DeletionOrder:
         self._replacement = _Shape.of(replacement) if replacement is not None else None
         self._beside = beside
         self._other_pending: list[_Shape] | None = None
+        """The shapes of the pending pods of other workloads; None until they are needed."""
         self._cache: dict[str, _FitsAfterDeletion] = {}
+        """The effect of each pod's deletion, by pod key."""
         self._has_room: dict[Hashable, list[bool]] = {}
-        """For each of `_other_pending`, whether it has room, by the free resources of a node."""
+        """A cache from a node's free resources to whether each of `_other_pending` has room."""
 
     def choose_next(self, equals: Sequence[LivePod]) -> LivePod:
         """Return the pod to delete next from `equals`, which the controller ranks equally.
@@ -68,53 +75,69 @@ class DeletionOrder:
         If the choice does not affect which pending pods fit, the first pod is returned.
         """
         cluster = self._world.cluster
-        if self._world.choices.by_chance:  # the choice also decides who has to be preempted
+        if self._world.choices.by_chance:
+            # This simulation samples at random, as the choice also decides who has to be preempted.
             return equals[self._world.choose(len(equals))]
         if len(equals) < 2 or not (self._replacement or cluster.waiting):
             return equals[0]
         pod_by_effect: dict[_FitsAfterDeletion, LivePod] = {}
         for live in equals[:MAX_EQUAL_PODS]:
             if live.node in cluster.nodes:
-                pod_by_effect.setdefault(
-                    self._cache.get(live.key) or self._fits_after_deletion(live), live
-                )
+                effect = self._cache.get(live.key) or self._fits_after_deletion(live)
+                pod_by_effect.setdefault(effect, live)
         if len(pod_by_effect) < 2:
             return equals[0]
         # The least favourable first: the most other pending pods fit, and the replacement does not.
         options = sorted(
-            pod_by_effect, key=lambda fits: (-sum(fits.others), *fits[1:], pod_by_effect[fits].key)
+            pod_by_effect,
+            key=lambda fits: (
+                -sum(fits.others),
+                fits.replacement,
+                fits.room_may_return,
+                pod_by_effect[fits].key,
+            ),
         )
         return pod_by_effect[options[self._world.choose(len(options))]]
 
     def _fits_after_deletion(self, live: LivePod) -> _FitsAfterDeletion:
+        """Work out which pods would fit the node of `live` without that pod, and cache it."""
         if self._other_pending is None:
             self._other_pending = _other_pending_shapes(self._world, live)
-        node = self._world.cluster.nodes[live.node]
-        after = _free_on(node, {} if live.terminal else live.view.requests)
-        fits = self._replacement is None or self._replacement.fits(
-            node, _free_on(node, {}) if self._beside else after
-        )
-        free = tuple(after.items())
         shapes = self._other_pending
-        if free not in self._has_room:
-            self._has_room[free] = [shape.has_room(after) for shape in shapes]
-        pairs = zip(shapes, self._has_room[free], strict=True)
-        others = tuple([has_room and shape.affinity.matches(node) for shape, has_room in pairs])
-        returns = self._has_pod_of(compress(shapes, others), node)
-        self._cache[live.key] = _FitsAfterDeletion(others, fits, returns)
-        return self._cache[live.key]
+        node = self._world.cluster.nodes[live.node]
+        # The requests of a pod that has ended are already free.
+        free_after = _free_on(node, {} if live.terminal else live.view.requests)
 
-    def _has_pod_of(self, shapes: Iterable[_Shape], node: NodeView) -> bool:
-        """Return whether the node has a pod that one of these pending pods is to replace."""
+        replacement_fits = True
+        if self._replacement is not None:
+            free_for_replacement = _free_on(node, {}) if self._beside else free_after
+            replacement_fits = self._replacement.fits(node, free_for_replacement)
+
+        room_key = tuple(free_after.items())
+        if room_key not in self._has_room:
+            self._has_room[room_key] = [shape.has_room(free_after) for shape in shapes]
+        pairs = zip(shapes, self._has_room[room_key], strict=True)
+        others_fit = tuple([has_room and shape.affinity.matches(node) for shape, has_room in pairs])
+        room_may_return = self._has_pod_to_be_replaced(compress(shapes, others_fit), node)
+        effect = _FitsAfterDeletion(others_fit, replacement_fits, room_may_return)
+        self._cache[live.key] = effect
+        return effect
+
+    def _has_pod_to_be_replaced(self, shapes: Iterable[_Shape], node: NodeView) -> bool:
+        """Return whether the node has a pod that one of these pending pods is to replace.
+
+        That is a pod of the same workload, such as a Deployment, but of another ReplicaSet.
+        """
         store = self._world.store
         pending = filter(None, (store.pods.get(shape.pod.key) for shape in shapes))
         owners = {(store.workload_of(live), live.owner) for live in pending if live.owner}
-        return any(
-            live.node == node.name and live.owner != direct
-            for workload, direct in owners
-            if workload is not None and workload != direct
-            for live in store.pods_of_workload(workload)
-        )
+        for workload, replica_set in owners:
+            if workload is None or workload == replica_set:
+                continue
+            for live in store.pods_of_workload(workload):
+                if live.node == node.name and live.owner != replica_set:
+                    return True
+        return False
 
 
 class _Shape(Record):
@@ -140,11 +163,14 @@ class _Shape(Record):
 def _free_on(node: NodeView, freed: Amounts) -> Amounts:
     """Return the node's free resources after a pod with the requests `freed` has left."""
     used = node.requested
-    return {n: total - used.get(n, 0) + freed.get(n, 0) for n, total in node.allocatable.items()}
+    return {
+        resource: total - used.get(resource, 0) + freed.get(resource, 0)
+        for resource, total in node.allocatable.items()
+    }
 
 
 def _other_pending_shapes(world: World, live: LivePod) -> list[_Shape]:
-    """Return the distinct requirements of the pending pods of other workloads."""
+    """Return the distinct shapes of the pending pods that are not of the workload of `live`."""
     owner = world.store.workload_of(live)
     shapes: dict[str, PodView] = {}
     for key, view in islice(world.cache.waiting.items(), MAX_WAITING_PODS):
@@ -152,7 +178,9 @@ def _other_pending_shapes(world: World, live: LivePod) -> list[_Shape]:
         if waiting is not None and owner is not None and world.store.workload_of(waiting) == owner:
             continue
         spec = view.pod.spec
-        shapes.setdefault(repr((view.requests, spec.node_selector, spec.node_affinity)), view)
+        # The parts of a shape contain dicts, so their text serves as the key.
+        shape_key = repr((view.requests, spec.node_selector, spec.node_affinity))
+        shapes.setdefault(shape_key, view)
         if len(shapes) == MAX_POD_SHAPES:
             break
     return [_Shape.of(view) for view in shapes.values()]

@@ -1,4 +1,8 @@
-"""The Deployment controller, which scales a new ReplicaSet up and the old ones down.
+"""Simulates the Deployment controller, which scales a new ReplicaSet up and the old ones down.
+
+It helps to predict whether a rollout finishes, for example with maxUnavailable 0 in a cluster that
+has no room for a surge pod. Each sync takes one step in the `World`, the state of the simulation.
+The controllers of the ReplicaSets then create and delete the pods, which causes the next sync.
 
 Upstream: pkg/controller/deployment/{rolling,recreate,sync,deployment_controller}.go,
 util/deployment_util.go (v1.35.4).
@@ -30,12 +34,17 @@ from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.world import World
 
 DESIRED: Final = "deployment.kubernetes.io/desired-replicas"
+"""The annotation with the Deployment's replicas when a ReplicaSet was last scaled."""
 REVISION: Final = "deployment.kubernetes.io/revision"
 MAXIMUM: Final = "deployment.kubernetes.io/max-replicas"
+"""The annotation with replicas plus maxSurge when a ReplicaSet was last scaled."""
 _NO_DEADLINE: Final = 2**31 - 1
+"""The value of progressDeadlineSeconds that means "no deadline"."""
 
 
 class _ReplicaSets:
+    """The ReplicaSets of one Deployment during one sync, with the limits of its strategy."""
+
     def __init__(self, world: World, item: Deployment) -> None:
         self.world = world
         self.item = item
@@ -45,9 +54,10 @@ class _ReplicaSets:
         self.max_pods = self.wanted + limits.max_surge
         self.min_available = self.wanted - limits.max_unavailable
         self._all: list[ReplicaSet] | None = None
-        """The ReplicaSets, until one is written."""
+        """The cached result of `all`. It is dropped whenever a ReplicaSet is written."""
 
     def all(self) -> list[ReplicaSet]:
+        """Return the Deployment's ReplicaSets, the oldest first."""
         if self._all is None:
             self._all = replica_sets_by_age(self.world, self.owner)
         return self._all
@@ -59,25 +69,32 @@ class _ReplicaSets:
         case, the one whose revision annotation equals the Deployment's is chosen. If there is none,
         the oldest is chosen. Upstream: FindNewReplicaSet.
         """
-        wanted = without_hash(self.item.spec.template)
-        similar = (r for r in self.all() if r.spec.template.spec == wanted.spec)
-        same = [r for r in similar if without_hash(r.spec.template) == wanted]
+        template = without_hash(self.item.spec.template)
+        # The pod specs are compared first, which saves a copy of most templates.
+        with_same_spec = (rs for rs in self.all() if rs.spec.template.spec == template.spec)
+        matching = [rs for rs in with_same_spec if without_hash(rs.spec.template) == template]
         revision = self.item.metadata.annotations.get(REVISION)
-        current = (r for r in same if r.metadata.annotations.get(REVISION) == revision)
-        return next(current, same[0] if same else None)
+        for replica_set in matching:
+            if replica_set.metadata.annotations.get(REVISION) == revision:
+                return replica_set
+        return matching[0] if matching else None
 
     def old(self) -> list[ReplicaSet]:
         new = self.new()
-        return [r for r in self.all() if new is None or r.name != new.name]
+        return [rs for rs in self.all() if new is None or rs.name != new.name]
 
     def available(self, replica_set: ReplicaSet) -> int:
-        wait = self.item.spec.min_ready_seconds
+        """Return the number of the ReplicaSet's available pods."""
+        min_ready_seconds = self.item.spec.min_ready_seconds
         now = self.world.now
         pods = self.world.store.active_pods_of(Owner.of(replica_set))
         # Without minReadySeconds, a pod is available as soon as it is Ready.
-        return sum([live.available(wait, now) if wait else live.ready for live in pods])
+        if not min_ready_seconds:
+            return sum([live.ready for live in pods])
+        return sum([live.available(min_ready_seconds, now) for live in pods])
 
     def scale(self, replica_set: ReplicaSet, size: int) -> bool:
+        """Set the ReplicaSet's replicas to `size`, and return whether that is a change."""
         if replica_set.replicas == size:
             return False
         self.annotate(replica_set.with_replicas(size))
@@ -85,19 +102,20 @@ class _ReplicaSets:
 
     def annotate(self, replica_set: ReplicaSet) -> None:
         """Store the ReplicaSet with the Deployment's current size in its annotations."""
-        annotations = {**replica_set.metadata.annotations, **self._sizes()}
+        annotations = {**replica_set.metadata.annotations, **self._size_annotations()}
         metadata = replace(replica_set.metadata, annotations=annotations)
         self.world.set_workload(replace(replica_set, metadata=metadata))
         self._all = None
 
-    def _sizes(self) -> dict[str, str]:
+    def _size_annotations(self) -> dict[str, str]:
         return {DESIRED: str(self.wanted), MAXIMUM: str(self.max_pods)}
 
     def create_new(self, size: int) -> None:
+        """Create a ReplicaSet with the Deployment's current template and `size` replicas."""
         template = self.item.spec.template
         labels = {**template.metadata.labels, TEMPLATE_HASH_LABEL: template_hash(template)}
         template = replace(template, metadata=replace(template.metadata, labels=labels))
-        create_replica_set(self.world, self.item, template, size, self._sizes())
+        create_replica_set(self.world, self.item, template, size, self._size_annotations())
         self._all = None
 
 
@@ -138,7 +156,8 @@ class DeploymentController(Controller[Deployment]):
     def held_by(self, old: Sequence[LivePod], *, healthy: bool) -> str:
         # A paused Deployment still scales, so pods that find no node are not held on purpose.
         pods = self.world.store.pods_of_workload(self.owner)
-        is_stuck = not old and any(not (p.node or self.world.initial.has(p)) for p in pods)
+        new_pending = (live for live in pods if not live.node and not self.world.initial.has(live))
+        is_stuck = not old and any(new_pending)
         return "the Deployment is paused" if self.item.paused and not is_stuck else ""
 
     def missed_deadline(self, *, complete: bool, changes: int) -> MissedDeadline | None:
@@ -152,12 +171,16 @@ class DeploymentController(Controller[Deployment]):
         if self.item.paused or newest is None or deadline is None or deadline >= _NO_DEADLINE:
             return None
         if changes == 1 and self.world.initial.count_active(newest):
-            return None  # without a change of the template there is no rollout, and no deadline
+            # The newest ReplicaSet had pods before the only change, so the template is not new.
+            # Then there is no rollout, and no deadline.
+            return None
+        # Each step of progress restarts the deadline. In a rollout that does not complete, the last
+        # step has no next one, so that the deadline runs out after it at the latest.
         times = sorted(self._progress_times(newest))
-        ends: list[Seconds | None] = [*times[1:], times[-1] if complete else None]
-        for last, following in zip(times, ends, strict=True):
-            if following is None or following - last > deadline:
-                return MissedDeadline(last + deadline, deadline)
+        next_times: list[Seconds | None] = [*times[1:], times[-1] if complete else None]
+        for time, next_time in zip(times, next_times, strict=True):
+            if next_time is None or next_time - time > deadline:
+                return MissedDeadline(time + deadline, deadline)
         return None
 
     def _progress_times(self, newest: Owner) -> Iterator[Seconds]:
@@ -165,19 +188,20 @@ class DeploymentController(Controller[Deployment]):
 
         Progress means more new, Ready or available pods, or fewer old pods.
         """
-        begun, _ = self.world.changes[-1]
-        yield begun
+        started_at, _ = self.world.changes[-1]
+        yield started_at
         for event in self.world.events:
-            if event.at < begun or event.workload != self.owner:
+            if event.at < started_at or event.workload != self.owner:
                 continue
+            is_new_pod = event.pod.owner == newest
             if event.code == "ready":
                 yield event.at
                 yield event.at + self.item.min_ready_seconds
-            elif event.code == ("created" if event.pod.owner == newest else "deleted"):
+            elif event.code == ("created" if is_new_pod else "deleted"):
                 yield event.at
 
 
-def _total(replica_sets: Iterable[ReplicaSet]) -> int:
+def _total_replicas(replica_sets: Iterable[ReplicaSet]) -> int:
     return sum(item.replicas for item in replica_sets)
 
 
@@ -186,7 +210,9 @@ def _roll(sets: _ReplicaSets) -> None:
     new = sets.new()
     if new is None:
         sets.create_new(_new_size(sets, 0))
-    elif not sets.scale(new, _new_size(sets, new.replicas)):
+        return
+    has_scaled_new = sets.scale(new, _new_size(sets, new.replicas))
+    if not has_scaled_new:
         _shrink_old(sets, new)
 
 
@@ -197,30 +223,38 @@ def _new_size(sets: _ReplicaSets, size: int) -> int:
     """
     if size > sets.wanted:
         return sets.wanted
-    return size + min(max(sets.max_pods - _total(sets.all()), 0), sets.wanted - size)
+    surge_room = max(sets.max_pods - _total_replicas(sets.all()), 0)
+    return size + min(surge_room, sets.wanted - size)
 
 
 def _shrink_old(sets: _ReplicaSets, new: ReplicaSet) -> None:
     """Scale down the old ReplicaSets, unavailable pods first. Upstream: reconcileOldReplicaSets."""
-    old = [each for each in sets.all() if each.name != new.name]
-    if not any(each.replicas for each in old):
+    old = [replica_set for replica_set in sets.all() if replica_set.name != new.name]
+    if not any(replica_set.replicas for replica_set in old):
         return
+    # New pods that are not available yet must not be counted on when old pods are removed.
     new_available = sets.available(new)
-    removable = _total(sets.all()) - sets.min_available - (new.replicas - new_available)
+    new_unavailable = new.replicas - new_available
+    removable = _total_replicas(sets.all()) - sets.min_available - new_unavailable
     if removable <= 0:
         return
-    available = {r.name: sets.available(r) for r in old}
+    available = {replica_set.name: sets.available(replica_set) for replica_set in old}
+    sizes = {replica_set.name: replica_set.replicas for replica_set in old}
+
+    # First remove unavailable old pods, which costs no availability.
+    for replica_set in old:
+        unavailable = sizes[replica_set.name] - available[replica_set.name]
+        removed = max(min(removable, unavailable), 0)
+        sizes[replica_set.name] -= removed
+        removable -= removed
+
+    # Then remove as many more as there are available pods above the minimum.
     spare = new_available + sum(available.values()) - sets.min_available
-    sizes = {r.name: r.replicas for r in old}
     for replica_set in old:
-        broken = sizes[replica_set.name] - available[replica_set.name]
-        fewer = max(min(removable, broken), 0)
-        sizes[replica_set.name] -= fewer
-        removable -= fewer
-    for replica_set in old:
-        fewer = max(min(spare, sizes[replica_set.name]), 0)
-        sizes[replica_set.name] -= fewer
-        spare -= fewer
+        removed = max(min(spare, sizes[replica_set.name]), 0)
+        sizes[replica_set.name] -= removed
+        spare -= removed
+
     for replica_set in old:
         sets.scale(replica_set, sizes[replica_set.name])
 
@@ -228,11 +262,16 @@ def _shrink_old(sets: _ReplicaSets, new: ReplicaSet) -> None:
 def _recreate(sets: _ReplicaSets) -> None:
     """Take one step of the Recreate strategy. Upstream: rolloutRecreate."""
     old = sets.old()
-    shrunk = [r for r in old if sets.scale(r, 0)]
-    if shrunk:
+    has_scaled_down = False
+    for replica_set in old:
+        has_scaled_down |= sets.scale(replica_set, 0)
+    if has_scaled_down:
         return
-    if any(not live.terminal for r in old for live in sets.world.store.pods_of(Owner.of(r))):
-        return
+    # No new pod is created until all old pods have stopped.
+    for replica_set in old:
+        old_pods = sets.world.store.pods_of(Owner.of(replica_set))
+        if any(not live.terminal for live in old_pods):
+            return
     new = sets.new()
     if new is None:
         sets.create_new(sets.wanted)
@@ -246,39 +285,47 @@ def _is_resized(sets: _ReplicaSets) -> bool:
     Upstream: isScalingEvent.
     """
     wanted = str(sets.wanted)
-    annotations = [r.metadata.annotations for r in sets.all() if r.replicas > 0]
-    return any(note.get(DESIRED, wanted) != wanted for note in annotations)
+    active = [replica_set for replica_set in sets.all() if replica_set.replicas > 0]
+    return any(rs.metadata.annotations.get(DESIRED, wanted) != wanted for rs in active)
 
 
 def _scale_proportionally(sets: _ReplicaSets) -> None:
     """Distribute a change in the Deployment's replica count among its ReplicaSets.
 
-    Only ReplicaSets that have pods take part. Upstream: scale.
+    Only the active ReplicaSets, those with replicas, take part. Upstream: scale.
     """
-    every = sets.all()
     new = sets.new()
-    wanted = sets.wanted
-    active = [r for r in every if r.replicas > 0]
+    active = [replica_set for replica_set in sets.all() if replica_set.replicas > 0]
     if len(active) <= 1:
-        only = active[0] if active else new or (every[-1] if every else None)
+        only = active[0] if active else _new_or_latest(sets, new)
         if only is not None:
-            sets.scale(only, wanted)
+            sets.scale(only, sets.wanted)
         return
     if new is not None and _is_saturated(sets, new):
         for replica_set in sets.old():
             sets.scale(replica_set, 0)
         return
     if sets.item.recreates:
-        return
+        return  # only a rolling update scales proportionally
     sizes = _proportional_sizes(sets, active)
     for replica_set in active:
+        # The annotations are updated in any case, so that the resize counts as handled.
         if not sets.scale(replica_set, sizes[replica_set.name]):
             sets.annotate(replica_set)
 
 
+def _new_or_latest(sets: _ReplicaSets, new: ReplicaSet | None) -> ReplicaSet | None:
+    """Return `new`, or else the ReplicaSet that was created last; None if there is none."""
+    if new is not None:
+        return new
+    by_age = sets.all()
+    return by_age[-1] if by_age else None
+
+
 def _is_saturated(sets: _ReplicaSets, new: ReplicaSet) -> bool:
-    stated = new.metadata.annotations.get(DESIRED, "")
-    return stated == str(sets.wanted) and new.replicas == sets.wanted == sets.available(new)
+    """Whether the new ReplicaSet has all desired pods available. Upstream: IsSaturated."""
+    annotated_size = new.metadata.annotations.get(DESIRED, "")
+    return annotated_size == str(sets.wanted) and new.replicas == sets.wanted == sets.available(new)
 
 
 def _proportional_sizes(sets: _ReplicaSets, active: list[ReplicaSet]) -> Mapping[str, int]:
@@ -286,37 +333,40 @@ def _proportional_sizes(sets: _ReplicaSets, active: list[ReplicaSet]) -> Mapping
 
     Replicas that are left over from rounding go to the largest ReplicaSet.
     """
-    change = sets.max_pods - _total(active)
-    # The largest first. Of equal ones the newest grows first, and the oldest shrinks first.
+    change = sets.max_pods - _total_replicas(active)
+    # The largest ReplicaSet comes first. Of equal ones, the newest grows first, and the oldest
+    # shrinks first.
     by_age = active[::-1] if change > 0 else active
     by_size = sorted(by_age, key=lambda item: item.replicas, reverse=True)
     sizes = {}
-    left = change
+    unassigned = change
     for replica_set in by_size:
-        part = _proportion_of(sets, replica_set, left) if left else 0
-        sizes[replica_set.name] = replica_set.replicas + part
-        left -= part
+        share = _proportion_of(sets, replica_set, unassigned) if unassigned else 0
+        sizes[replica_set.name] = replica_set.replicas + share
+        unassigned -= share
     largest = by_size[0].name
-    sizes[largest] = max(sizes[largest] + left, 0)
+    sizes[largest] = max(sizes[largest] + unassigned, 0)
     return sizes
 
 
-def _proportion_of(sets: _ReplicaSets, replica_set: ReplicaSet, left: int) -> int:
+def _proportion_of(sets: _ReplicaSets, replica_set: ReplicaSet, unassigned: int) -> int:
     """Return how many replicas a ReplicaSet gains or loses when its Deployment is scaled.
 
-    `left` is the part of the total change that is not yet assigned to a ReplicaSet, and limits the
-    result.
-    Upstream: GetReplicaSetProportion.
+    `unassigned` is the part of the total change that no ReplicaSet has got yet. It limits the
+    result. Upstream: GetReplicaSetProportion.
     """
     size = replica_set.replicas
-    text = replica_set.metadata.annotations.get(MAXIMUM, "")
-    before = max(parse_integer(text) or 0, 0)
-    before = before or sum(live.active for live in sets.world.store.pods_of_workload(sets.owner))
+    annotation = replica_set.metadata.annotations.get(MAXIMUM, "")
+    # The ReplicaSet keeps its share of the total. Without the annotation, the Deployment's present
+    # number of pods stands in for the earlier total.
+    old_total = max(parse_integer(annotation) or 0, 0)
+    if not old_total:
+        old_total = sum(live.active for live in sets.world.store.pods_of_workload(sets.owner))
     if sets.wanted == 0:
-        part = -size
-    elif before == 0:
-        part = 0
+        change = -size
+    elif old_total == 0:
+        change = 0
     else:
         # Round half up, as Go's math.Round does for positive numbers.
-        part = int(Fraction(size * sets.max_pods, before) + Fraction(1, 2)) - size
-    return min(part, left) if left > 0 else max(part, left)
+        change = int(Fraction(size * sets.max_pods, old_total) + Fraction(1, 2)) - size
+    return min(change, unassigned) if unassigned > 0 else max(change, unassigned)

@@ -1,4 +1,9 @@
-"""The disruption controller, which counts the healthy pods of each budget as pods change.
+"""Simulates the disruption controller, which keeps the status of PodDisruptionBudgets current.
+
+A simulated drain may evict a pod only while the pod's budget has `disruptionsAllowed` above 0. So
+the status must follow the pods as they are evicted and replaced. A budget is named by its key,
+"namespace/name". `Health` holds its numbers of healthy, desired and expected pods. The snapshot is
+the cluster as it was read, from which the simulation starts.
 
 Upstream: pkg/controller/disruption/disruption.go trySync, getExpectedScale, countHealthyPods
 (v1.35.4).
@@ -28,7 +33,7 @@ A disruption budget cannot derive its expected number of pods from them.
 """
 
 
-_BUILT_IN: Final = ("ReplicaSet", "ReplicationController", "StatefulSet")
+_KINDS_WITH_KNOWN_SCALE: Final = ("ReplicaSet", "ReplicationController", "StatefulSet")
 """The kinds of pod owners whose replica count the disruption controller always finds."""
 
 
@@ -37,61 +42,70 @@ class DisruptionController:
 
     def __init__(self, world: World) -> None:
         self._world = world
-        self._pods: dict[str, set[str]] = {}
+        self._covered_pod_keys: dict[str, set[str]] = {}
         """The keys of the pods that each budget currently covers."""
-        self._initial: dict[str, tuple[PodDisruptionBudget, Health | None]] = {}
-        """Each disruption budget as it was at the start of the simulation, by budget key.
+        self._baselines: dict[str, tuple[PodDisruptionBudget, Health | None]] = {}
+        """Each budget and its health when it was first counted or last rewritten, by budget key.
 
-        A value is the pair (PodDisruptionBudget, its Health). An entry is added when the budget's
-        status is first recomputed.
+        While the health is unchanged, the budget keeps the status that it has here. If the health
+        is None, the budget cannot be counted, and its status never changes.
         """
 
     def sync(self) -> None:
         """Update the disruption budgets that cover any changed pod."""
         world = self._world
-        touched = list(world.changed_pods.values())
+        changed_pods = list(world.changed_pods.values())
         world.changed_pods.clear()
-        if not touched or not world.snapshot.all(PodDisruptionBudget):
+        if not changed_pods or not world.snapshot.all(PodDisruptionBudget):
             return
         index = world.budgets
-        due: dict[str, None] = {}
-        for live in touched:
+        affected_keys: dict[str, None] = {}  # an ordered set
+        for live in changed_pods:
             for key in index.of(live.pod):
-                due[key] = None
-                if (pods := self._pods.get(key)) is None:
-                    pods = self._pods[key] = set(world.initial.covered_keys(key))
+                affected_keys[key] = None
+                if key not in self._covered_pod_keys:
+                    self._covered_pod_keys[key] = set(world.initial.covered_keys(key))
                 if live.key in world.store.pods:
-                    pods.add(live.key)
+                    self._covered_pod_keys[key].add(live.key)
                 else:
-                    pods.discard(live.key)
-        changed = [budget for key in due if (budget := self._recompute_status(key)) is not None]
-        if changed:
-            world.set_objects(changed)
+                    self._covered_pod_keys[key].discard(live.key)
+        recomputed = [self._recompute_status(key) for key in affected_keys]
+        changed_budgets = [budget for budget in recomputed if budget is not None]
+        if changed_budgets:
+            world.set_objects(changed_budgets)
 
     def recount(self, keys: Iterable[str]) -> None:
-        """Recompute the status of these disruption budgets.
+        """Compute the status of these budgets from the pods at the start of the simulation.
 
-        The status in the snapshot may be stale or missing. One that was counted since is kept.
+        The status in the snapshot may be stale or missing. A budget that the simulation has already
+        counted is left as it is.
         """
         world = self._world
-        initial = self._world.initial
-        changed = []
-        for key in (key for key in keys if key not in self._initial):
+        initial = world.initial
+        changed_budgets = []
+        for key in keys:
+            if key in self._baselines:
+                continue
             budget = world.snapshot.all(PodDisruptionBudget)[key]
-            current_health = _health(budget, initial.covered_pods(key), initial.store.workloads)
-            if current_health is not None and current_health.expected and budget.status.sync_failed:
-                self._initial[key] = budget, None  # the cause is not in the snapshot, so it stays
-            elif current_health is not None:
-                counted = _with_status(budget, current_health)
-                self._initial[key] = counted, current_health
-                changed += [counted] if counted != budget else []
-        if changed:
-            world.set_objects(changed)
+            health = _count_health(budget, initial.covered_pods(key), initial.store.workloads)
+            if health is None:
+                continue
+            if health.expected and budget.status.sync_failed:
+                # The real controller fails for a reason that the snapshot does not show. That
+                # is assumed to last, so the budget keeps its status.
+                self._baselines[key] = budget, None
+                continue
+            recounted = _with_status(budget, health)
+            self._baselines[key] = recounted, health
+            if recounted != budget:
+                changed_budgets.append(recounted)
+        if changed_budgets:
+            world.set_objects(changed_budgets)
 
     def rewrite(self, namespace: str, budgets: Sequence[PodDisruptionBudget] = ()) -> None:
-        """Store an operator's new or changed budgets, and count those of the namespace again.
+        """Store new or changed `budgets`, and match the namespace's pods to its budgets again.
 
-        Call it also when the labels of a pod have changed.
+        Call it without budgets when the labels of a pod have changed.
         """
         world = self._world
         world.last_change = world.now
@@ -99,39 +113,43 @@ class DisruptionController:
             world.set_objects(budgets)
             world.budgets = BudgetIndex(world.snapshot.all(PodDisruptionBudget))
         stored = world.snapshot.all(PodDisruptionBudget)
-        covered: dict[str, list[LivePod]] = {
-            key: [] for key, each in stored.items() if each.namespace == namespace
+        pods_by_budget: dict[str, list[LivePod]] = {
+            key: [] for key, budget in stored.items() if budget.namespace == namespace
         }
         for live in world.store.pods.in_namespace(namespace):
             for key in world.budgets.of(live.pod):
-                covered[key].append(live)
-        for key, pods in covered.items():
+                pods_by_budget[key].append(live)
+
+        for key, pods in pods_by_budget.items():
             budget = stored[key]
-            names = {live.key for live in pods}
-            before = self._pods.get(key, set(world.initial.covered_keys(key)))
-            self._pods[key] = names
-            if budget.spec.selector is not None and (names != before or budget in budgets):
-                counted = _health(budget, pods, world.store.workloads)
-                budget = budget if counted is None else _with_status(budget, counted)
-                self._initial[key] = budget, counted
+            pod_keys = {live.key for live in pods}
+            previous_pod_keys = self._covered_pod_keys.get(
+                key, set(world.initial.covered_keys(key))
+            )
+            self._covered_pod_keys[key] = pod_keys
+            is_affected = pod_keys != previous_pod_keys or budget in budgets
+            if budget.spec.selector is not None and is_affected:
+                health = _count_health(budget, pods, world.store.workloads)
+                if health is not None:
+                    budget = _with_status(budget, health)
+                self._baselines[key] = budget, health
                 world.set_objects([budget])
 
     def _recompute_status(self, key: str) -> PodDisruptionBudget | None:
         """Return the budget with its recomputed status; None if the status does not change."""
         world = self._world
         current = world.snapshot.all(PodDisruptionBudget)[key]
-        if key not in self._initial:
+        if key not in self._baselines:
             pods = world.initial.covered_pods(key)
             workloads = world.initial.store.workloads
-            self._initial[key] = current, _health(current, pods, workloads)
-        first, before = self._initial[key]
-        current_health = _health(
-            first, world.store.pods.with_keys(self._pods[key]), world.store.workloads
-        )
-        if current_health is None or before is None:
+            self._baselines[key] = current, _count_health(current, pods, workloads)
+        baseline, baseline_health = self._baselines[key]
+        current_pods = world.store.pods.with_keys(self._covered_pod_keys[key])
+        health = _count_health(baseline, current_pods, world.store.workloads)
+        if health is None or baseline_health is None:
             return None
-        changed = first if current_health == before else _with_status(first, current_health)
-        return changed if changed != current else None
+        updated = baseline if health == baseline_health else _with_status(baseline, health)
+        return updated if updated != current else None
 
 
 def covered_pods(world: World, key: str) -> list[LivePod]:
@@ -141,26 +159,32 @@ def covered_pods(world: World, key: str) -> list[LivePod]:
 
 
 def uncountable_pods(world: World, key: str) -> list[LivePod]:
-    """Return the pods that keep the disruption controller from counting the budget `key`."""
+    """Return the pods that make the real controller fail for the budget `key`.
+
+    Their controllers have no replica count, as a DaemonSet has none, and the budget needs one.
+    """
     budget = world.snapshot.all(PodDisruptionBudget)[key]
-    return _without_scale(budget, covered_pods(world, key), world.store.workloads)
+    return _pods_without_scale(budget, covered_pods(world, key), world.store.workloads)
 
 
-def _with_status(budget: PodDisruptionBudget, counted: Health) -> PodDisruptionBudget:
-    # If the controller fails, it does not say that it has seen the budget's latest change.
-    seen = budget.metadata.generation if counted.expected else budget.status.observed_generation
+def _with_status(budget: PodDisruptionBudget, health: Health) -> PodDisruptionBudget:
+    """Return a copy of the budget whose status has these pod counts."""
+    # No expected pods stands for a failed sync, which does not advance `observedGeneration`.
+    observed_generation = (
+        budget.metadata.generation if health.expected else budget.status.observed_generation
+    )
     status = replace(
         budget.status,
-        observed_generation=seen,
-        disruptions_allowed=counted.allowed,
-        current_healthy=counted.healthy,
-        desired_healthy=counted.desired,
-        expected_pods=counted.expected,
+        observed_generation=observed_generation,
+        disruptions_allowed=health.allowed,
+        current_healthy=health.healthy,
+        desired_healthy=health.desired,
+        expected_pods=health.expected,
     )
     return replace(budget, status=status)
 
 
-def _health(
+def _count_health(
     budget: PodDisruptionBudget, pods: list[LivePod], workloads: Mapping[Owner, object]
 ) -> Health | None:
     """Compute a disruption budget's pod counts, such as the number of healthy pods.
@@ -171,23 +195,27 @@ def _health(
     disrupted = budget.status.disrupted_pods
     ready = [live.view for live in pods if live.ready_since is not None]
     healthy = len([pod for pod in ready if not (pod.terminating or pod.name in disrupted)])
+    # Only maxUnavailable, or minAvailable as a percentage, needs the controllers' replica counts.
     if spec.max_unavailable is None and not isinstance(spec.min_available, str):
         return budget_health(spec, healthy, len(pods))
     owners = set(map(attrgetter("owner"), pods)) - {None}
-    may_lack_scale = budget.status.sync_failed or any(o.kind in WITHOUT_SCALE for o in owners)
-    if may_lack_scale and _without_scale(budget, pods, workloads):
+    may_lack_scale = budget.status.sync_failed or any(
+        owner.kind in WITHOUT_SCALE for owner in owners
+    )
+    if may_lack_scale and _pods_without_scale(budget, pods, workloads):
         return Health(healthy, 0, 0)  # the controller fails and allows no eviction
     expected = _total_replicas(owners, pods, workloads)
     return None if expected is None else budget_health(spec, healthy, expected)
 
 
-def _without_scale(
+def _pods_without_scale(
     budget: PodDisruptionBudget, pods: Iterable[LivePod], workloads: Mapping[Owner, object]
 ) -> list[LivePod]:
     """Return the pods whose controller has no replica count, if the budget needs one.
 
-    Only the budget's status shows whether a custom resource, or a controller that is not in the
-    snapshot, has one. Such controllers are blamed if the status is SyncFailed and no other is.
+    For a custom resource, or a controller that is not in the snapshot, that cannot be known
+    directly. The pods of such controllers are returned if the budget's status says SyncFailed, and
+    no pod of a kind in `WITHOUT_SCALE` explains that.
     """
     if budget.spec.max_unavailable is None and not isinstance(budget.spec.min_available, str):
         return []
@@ -195,7 +223,11 @@ def _without_scale(
     certain = [live for live, owner in owned if owner.kind in WITHOUT_SCALE]
     if certain or not budget.status.sync_failed:
         return certain
-    return [live for live, owner in owned if owner not in workloads or owner.kind not in _BUILT_IN]
+    return [
+        live
+        for live, owner in owned
+        if owner not in workloads or owner.kind not in _KINDS_WITH_KNOWN_SCALE
+    ]
 
 
 def _total_replicas(

@@ -1,6 +1,8 @@
-"""The controller that tries again to create the claims of generic ephemeral volumes.
+"""Simulates how the claims of generic ephemeral volumes are retried after a quota refused them.
 
-A quota may refuse such a claim. The pod then exists, but stays Pending until the quota has room.
+Such a claim is created together with its pod. If a ResourceQuota refuses the claim, the pod exists
+but stays Pending. This controller creates the claim once the quota has room, for example after a
+rollout has removed an old pod with its claim.
 
 Upstream: pkg/controller/volume/ephemeral/controller.go (v1.35.4).
 Differences: a refused claim is created as soon as the quota allows it, without a backoff.
@@ -18,23 +20,29 @@ class EphemeralVolumeController:
 
     def __init__(self, world: World) -> None:
         self._world = world
-        self._synced = world.snapshot
+        self._last_snapshot = world.snapshot
+        """The objects at the last sync. A snapshot is replaced whenever an object changes."""
 
     def sync(self) -> None:
         """Create the claims for which there is room now, and requeue their pods."""
         world = self._world
-        if world.snapshot is self._synced:
+        if world.snapshot is self._last_snapshot:
             return
-        if self._synced.all(ResourceQuota) or world.snapshot.all(ResourceQuota):
+        # The earlier quotas count too, since the deletion of the last quota also makes room.
+        if self._last_snapshot.all(ResourceQuota) or world.snapshot.all(ResourceQuota):
             for live in world.store.pods.with_keys(sorted(world.cache.waiting)):
                 claims = allowed_ephemeral_claims(live.pod, world.snapshot)
                 if claims and self._was_refused(live):
                     world.create_claims(claims)
                     world.queue.remove(live.key)
                     world.enqueue(live)
-        self._synced = world.snapshot
+        self._last_snapshot = world.snapshot
 
     def _was_refused(self, live: LivePod) -> bool:
-        """Return False for a pod of the input that lacks its claim for another reason."""
+        """Return whether a quota is the reason why the pod lacks a claim.
+
+        That is so for any pod that the simulation has created. A pod that existed at the start may
+        lack its claim for another reason, which the simulation must not repair.
+        """
         initial = self._world.initial
         return not initial.has(live) or any(ephemeral_claim_refusals(live.pod, initial.snapshot))

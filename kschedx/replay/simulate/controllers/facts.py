@@ -1,4 +1,9 @@
-"""What reports say about a controller. This module does not import the simulator."""
+"""The facts about a simulated controller that appear in the report on a rollout.
+
+They say which step of a canary update was reached, what the controller waits for, and how far its
+simulation can be trusted. This module does not import the simulator, so that the code for reports
+can use it without loading that.
+"""
 
 from collections.abc import Sequence
 from enum import StrEnum
@@ -32,7 +37,7 @@ class OutsideWait(Record):
     until: str
     """A clause that follows "once", such as "the cluster is green"."""
     advice: str
-    """What to do about it, without the full stop."""
+    """A sentence that tells the user what to do about the wait, without the full stop."""
 
 
 class Basis(StrEnum):
@@ -55,7 +60,10 @@ class Basis(StrEnum):
         }[self]
 
     def caveats(self, subjects: Sequence[str]) -> tuple[str, ...]:
-        """Return a sentence for the kinds or features with this basis, unless it is `compared`."""
+        """Return a warning that the simulation of `subjects` has this basis; empty if it is tested.
+
+        `subjects` are names of workload kinds or features. The result has at most one sentence.
+        """
         if self is Basis.COMPARED or not subjects:
             return ()
         names = join_few_names(subjects)

@@ -1,4 +1,8 @@
-"""The Job controller, which replaces lost pods until too many have failed.
+"""Simulates the Job controller, which replaces lost pods until too many have failed.
+
+It helps to answer whether a drain or another change makes a running Job fail. For example, the
+eviction of its pod ends a Job with `backoffLimit: 0`. The controller then puts the reason into its
+field `failure`. If the outcome depends on something unknown, it reports the Job as not checked.
 
 Upstream: pkg/controller/job/job_controller.go syncJob, manageJob; pod_failure_policy.go (v1.35.4).
 Differences: no pod completes, and a lost one is replaced without a delay. Failures are not counted
@@ -18,8 +22,10 @@ from kschedx.replay.simulate.events import Disruption
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.world import World
 
-_EXIT_CODES: Final = (143, 137)
-"""Those of a container that SIGTERM stops, and of one that is killed."""
+_EXIT_CODE_SIGTERM: Final = 143
+"""The exit code of a container that stops on SIGTERM, as the simulation assumes."""
+_EXIT_CODE_SIGKILL: Final = 137
+"""The exit code of a container that is killed at the end of its grace period."""
 _NO_LIMIT: Final = 2**31 - 1
 """The default backoffLimit of a Job with backoffLimitPerIndex."""
 
@@ -30,7 +36,9 @@ class JobController(ReplicaController[Job]):
     def __init__(self, world: World, owner: Owner) -> None:
         super().__init__(world, owner)
         self._active = _identities(world.initial.store.active_pods_of(owner))
+        """The key and uid of each pod that was active after the last sync."""
         if owner in world.new_workloads:
+            # If the Job replaces one of the same name, that Job's lost pods are not its failures.
             self._active &= _identities(world.store.active_pods_of(owner))
         self._failed_pods = self.item.status.failed
 
@@ -42,59 +50,78 @@ class JobController(ReplicaController[Job]):
     def sync(self) -> None:
         store = self.world.store
         active = _identities(store.active_pods_of(self.owner))
-        for pod in self._active - active:
-            self._count_failure(pod)
+        for lost_pod in self._active - active:
+            self._count_failure(lost_pod)
         self._apply_deadline()
         wanted = 0 if self.failure else self.desired_pods()
         if self.item.spec.waits_for_stopping_pods and wanted > len(active):
-            stopping = sum(p.terminating and not p.terminal for p in store.pods_of(self.owner))
+            # With podReplacementPolicy Failed, a pod is replaced only when it has fully stopped.
+            pods = store.pods_of(self.owner)
+            stopping = sum(live.terminating and not live.terminal for live in pods)
             wanted = max(wanted - stopping, len(active))
         self.scale_to(wanted)
         self._active = _identities(store.active_pods_of(self.owner))
 
     def _apply_deadline(self) -> None:
-        first = self.world.initial.store.workloads.get(self.owner)
-        left = seconds_left(first, self.item, self.world.initial.snapshot)
-        if left is not None and left <= CONTROLLER_SECONDS:
+        """Fail the Job if the change sets an activeDeadlineSeconds that is over, or almost over."""
+        original = self.world.initial.store.workloads.get(self.owner)
+        remaining = seconds_left(original, self.item, self.world.initial.snapshot)
+        if remaining is not None and remaining <= CONTROLLER_SECONDS:
             deadline = self.item.spec.active_deadline_seconds
             self.failure = f"it exceeds its new activeDeadlineSeconds of {deadline}"
 
-    def _count_failure(self, pod: tuple[str, str]) -> None:
+    def _count_failure(self, lost_pod: tuple[str, str]) -> None:
+        """Apply the Job's failure rules to the loss of the pod with this key and uid."""
         spec = self.item.spec
-        per_index = self.item.spec.backoff_limit_per_index
-        deleted = (e.pod for e in self.world.events if e.disruption is Disruption.DELETED)
-        is_disrupted = pod not in _identities(deleted)
-        action, if_killed = (spec.action_for(c, is_disrupted=is_disrupted) for c in _EXIT_CODES)
-        self._failed_pods += action != "Ignore"
+        # An evicted or preempted pod gets the condition DisruptionTarget, which a podFailurePolicy
+        # can match. A pod that is simply deleted does not.
+        events = self.world.events
+        simply_deleted = (event.pod for event in events if event.disruption is Disruption.DELETED)
+        is_disrupted = lost_pod not in _identities(simply_deleted)
+        action = spec.action_for(_EXIT_CODE_SIGTERM, is_disrupted=is_disrupted)
+        action_if_killed = spec.action_for(_EXIT_CODE_SIGKILL, is_disrupted=is_disrupted)
+        if action != "Ignore":
+            self._failed_pods += 1
+
         if action in ("FailJob", "FailIndex"):
             self.failure = "its podFailurePolicy fails the Job when a pod is disrupted"
-        elif action == "Count" and per_index == 0:
+        elif action == "Count" and spec.backoff_limit_per_index == 0:
             self.failure = "the lost pod exceeds its backoffLimitPerIndex of 0"
         elif action == "Count" and self._failed_pods > spec.backoff_limit:
             self.failure = f"the lost pod exceeds its backoffLimit of {spec.backoff_limit}"
-        elif if_killed.startswith("Fail") or (action == "Count" and self._may_be_at_limit):
+        elif action_if_killed.startswith("Fail") or (action == "Count" and self._may_be_at_limit):
             self.world.not_checked[str(self.owner)] = "the lost pod may fail the Job"
 
     @property
     def _may_be_at_limit(self) -> bool:
-        """Whether one index may have had all failures, or an older snapshot lacks the limits."""
+        """Whether the failures so far may exceed a limit that cannot be checked exactly."""
         spec = self.item.spec
-        if (per_index := spec.backoff_limit_per_index) is not None:
-            return self._failed_pods > per_index
-        is_cut = any(not (r.on_exit_codes or r.on_pod_conditions) for r in spec.failure_rules)
-        return is_cut or (spec.backoff_limit == _NO_LIMIT and spec.completions is not None)
+        if spec.backoff_limit_per_index is not None:
+            # The failures of each index are not known, and one index may have had them all.
+            return self._failed_pods > spec.backoff_limit_per_index
+        # An older snapshot file may lack the conditions of the rules, or backoffLimitPerIndex.
+        lacks_conditions = any(
+            not (rule.on_exit_codes or rule.on_pod_conditions) for rule in spec.failure_rules
+        )
+        may_have_limit_per_index = spec.backoff_limit == _NO_LIMIT and spec.completions is not None
+        return lacks_conditions or may_have_limit_per_index
 
 
 def seconds_left(old: Object | None, new: Object | None, cluster: Snapshot) -> int | None:
-    """Return the time until a running Job's deadline, if a change makes that earlier."""
+    """Return the seconds until a running Job's deadline, if a change brings it forward.
+
+    `old` and `new` are the object before and after the change. The result is negative if the new
+    deadline has passed, and None if the change sets no earlier deadline for a running Job.
+    """
     if not (isinstance(old, Job) and isinstance(new, Job) and old.status.active):
         return None
-    was = old.spec.active_deadline_seconds
-    now = new.spec.active_deadline_seconds
-    if now is None or (was is not None and was <= now):
+    old_deadline = old.spec.active_deadline_seconds
+    new_deadline = new.spec.active_deadline_seconds
+    if new_deadline is None or (old_deadline is not None and old_deadline <= new_deadline):
         return None
-    return now - (age_of(old.status.start_time, latest_time(cluster)) or 0)
+    return new_deadline - (age_of(old.status.start_time, latest_time(cluster)) or 0)
 
 
 def _identities(pods: Iterable[LivePod]) -> set[tuple[str, str]]:
+    """Return the key ("namespace/name") and the uid of each pod."""
     return {(live.key, live.uid) for live in pods}

@@ -1,6 +1,7 @@
-"""The table of simulated controllers, by workload kind.
+"""Says which simulated controller runs each kind of workload.
 
-A workload whose kind has no controller is reported as not checked. There is no default
+When a simulation needs to sync a workload, it gets the controller from `controller_of`. If a kind
+has no controller, the result for its workloads is reported as "not checked". There is no default
 controller, since another kind's controller would give a confident wrong answer.
 """
 
@@ -26,6 +27,7 @@ from kschedx.replay.simulate.world import World
 
 
 def _named(name: str) -> Deferred[type[Controller[Any]]]:
+    """Refer to the controller class "module.Class" of this package, without importing it yet."""
     return Deferred(f"kschedx.replay.simulate.controllers.{name}")
 
 
@@ -42,6 +44,7 @@ CONTROLLERS: Final[Mapping[type[Workload], Deferred[type[Controller[Any]]]]] = {
     ReplicationController: _named("replicaset.ReplicationManager"),
     StatefulSet: _named("statefulset.StatefulSetController"),
 }
+"""The controller class of each kind. Its module is imported when `.value` is first read."""
 
 
 def why_not_simulated(item: Workload) -> str:
@@ -67,6 +70,7 @@ class _MissingController(Controller[Workload]):
 def controller_of(world: World, owner: Owner) -> Controller[Workload]:
     """Return the simulated controller of the workload `owner`, creating it on first use."""
     if owner not in world.controllers:
-        known = CONTROLLERS.get(type(world.store.workloads[owner]))
-        world.controllers[owner] = (known.value if known else _MissingController)(world, owner)
+        entry = CONTROLLERS.get(type(world.store.workloads[owner]))
+        controller_class = entry.value if entry else _MissingController
+        world.controllers[owner] = controller_class(world, owner)
     return cast("Controller[Workload]", world.controllers[owner])

@@ -1,7 +1,10 @@
-"""What OpenKruise's controllers share: lifecycle hooks, and the update of one pod, maybe in place.
+"""Simulates what OpenKruise's controllers share: lifecycle hooks, and updates in place.
 
-A pod that already waits for a hook counts as unavailable, and the outcome is `held` if that stops
-the rollout.
+A lifecycle hook makes a pod wait for some other controller before it becomes available, is updated
+or is deleted. A label of the pod shows its lifecycle state, such as PreparingDelete. That other
+controller is not simulated, so hooks pass at once by default. With `World.keeps_waiting`, a pod
+that already waits in the snapshot (the cluster as it was read) goes on waiting and counts as
+unavailable. The rollout is "held" if that stops it.
 
 Upstream: openkruise/kruise pkg/util/lifecycle, pkg/util/inplaceupdate/inplace_update.go, and
 refreshPodState of both controllers (1.9).
@@ -38,66 +41,78 @@ from kschedx.replay.simulate.controllers.revisions import Revisions
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.world import World
 
+_RECREATION_FORBIDDEN: Final = (
+    "InPlaceOnly forbids recreating a pod whose revision cannot be updated in place"
+)
+
 
 def lifecycle_state(world: World, live: LivePod) -> str:
-    """Return the pod's state in the snapshot; empty once it has been replaced or updated."""
+    """Return the pod's lifecycle state in the snapshot; empty for a new or an updated pod."""
     if not world.initial.has(live):
         return ""
-    first = world.initial.store.pods[live.key]
-    same = first.pod.labels.get(REVISION_LABEL) == live.pod.labels.get(REVISION_LABEL)
-    state = first.pod.labels.get(STATE_LABEL, "") if same else ""
-    # The hooks after a start have not had their turn before the pod is Ready.
-    return state if first.ready or state in (PREPARING_DELETE, PREPARING_UPDATE) else ""
+    original = world.initial.store.pods[live.key]
+    if original.pod.labels.get(REVISION_LABEL) != live.pod.labels.get(REVISION_LABEL):
+        return ""  # the simulation has updated the pod in place
+    state = original.pod.labels.get(STATE_LABEL, "")
+    # The other states follow a start. A pod in one of them that is not Ready yet waits for its
+    # containers, and not for a hook.
+    if original.ready or state in (PREPARING_DELETE, PREPARING_UPDATE):
+        return state
+    return ""
 
 
 def blocked_state(world: World, live: LivePod) -> str:
-    """Return the state in which a hook keeps the pod in this simulation; empty if none does."""
+    """Return the lifecycle state in which a hook keeps the pod; empty if no hook blocks it."""
     if world.keeps_waiting and _awaited_hook(world, live):
         return lifecycle_state(world, live)
     return ""
 
 
 def hook_wait(world: World, owner: Owner) -> OutsideWait | None:
-    """Return the wait of the workload's pods for a hook in the snapshot; None if no pod waits."""
-    names, hooks = _waiting(world, owner)
-    if not names:
+    """Describe which of a workload's pods wait for a hook in the snapshot; None if none does."""
+    pod_names, hooks = _waiting_pods_and_hooks(world, owner)
+    if not pod_names:
         return None
-    waits = inflect(len(names), "waits for its", "wait for their")
+    pods = join_few_names(pod_names)
+    verb = inflect(len(pod_names), "waits for its", "wait for their")
     return OutsideWait(
-        f"{join_few_names(names)} {waits} {hooks} hook",
-        f"the {hooks} hook has passed",
-        (
+        cause=f"{pods} {verb} {hooks} hook",
+        until=f"the {hooks} hook has passed",
+        advice=(
             f"Wait for the controller that handles the {hooks} hook, "
-            f"or find out why it does not release {join_few_names(names)}"
+            f"or find out why it does not release {pods}"
         ),
     )
 
 
 def _hooks_of(world: World, owner: Owner | None) -> frozenset[str]:
+    """Return the names of the lifecycle hooks that a workload has, such as "preDelete"."""
     item = world.store.workloads.get(owner) if owner else None
     lifecycle = item.spec.lifecycle if isinstance(item, CloneSet | AdvancedStatefulSet) else None
     return (lifecycle or Lifecycle()).hooks
 
 
 def _awaited_hook(world: World, live: LivePod) -> str:
+    """Return the name of the hook for which the pod waits in the snapshot; empty if none."""
     hook = HOOKS.get(lifecycle_state(world, live), "")
     return hook if hook and live.active and hook in _hooks_of(world, live.owner) else ""
 
 
-def _waiting(world: World, owner: Owner) -> tuple[list[str], str]:
-    """Return the names of the pods that wait in the snapshot, and those of their hooks."""
+def _waiting_pods_and_hooks(world: World, owner: Owner) -> tuple[list[str], str]:
+    """Return the names of the pods that wait in the snapshot, and their hooks joined by "or"."""
     pods = world.initial.store.pods_of(owner)
-    hooks = {live.pod.name: hook for live in pods if (hook := _awaited_hook(world, live))}
-    return sorted(hooks), " or ".join(sorted(set(hooks.values())))
-
-
-_REFUSED: Final = "InPlaceOnly forbids recreating a pod whose revision cannot be updated in place"
+    hook_by_pod = {live.pod.name: hook for live in pods if (hook := _awaited_hook(world, live))}
+    return sorted(hook_by_pod), " or ".join(sorted(set(hook_by_pod.values())))
 
 
 def needs_recreation(
     world: World, live: LivePod, policy: str, revisions: Revisions, revision: str
 ) -> bool:
-    """Update this revision's outdated pod in place if possible, or return whether it must go."""
+    """Update an outdated pod in place if possible, and return whether it must be deleted instead.
+
+    `policy` is the workload's policy for pod updates, such as InPlaceIfPossible, and `revision` is
+    the pod's own revision. The result is also False if the pod has to stay as it is.
+    """
     if policy not in IN_PLACE:
         return True
     old = revisions.templates.get(revision)
@@ -108,15 +123,19 @@ def needs_recreation(
     old = template_defaults(old)
     if not fits_in_place(old, new):
         if policy == IN_PLACE_ONLY:
-            world.not_checked[str(live.owner)] = _REFUSED
-        return policy != IN_PLACE_ONLY
+            world.not_checked[str(live.owner)] = _RECREATION_FORBIDDEN
+            return False
+        return True
     if blocked_state(world, live) == PREPARING_UPDATE:
-        return False
+        return False  # the pod still waits for its inPlaceUpdate hook
+
     pod = live.pod
+    # Labels that did not come from the old template are kept.
     kept = {key: value for key, value in pod.labels.items() if key not in old.metadata.labels}
     labels = {**kept, **new.metadata.labels, REVISION_LABEL: revisions.update}
     spec = with_images_of(pod.spec, new.spec)
-    # A restart stands for any new image. New labels and annotations alone restart no container.
+    # The annotation with which kschedx starts a rollout stands for a new image, and so restarts
+    # the containers. Other new labels and annotations restart none.
     restarts = old.spec != new.spec or RESTART_ANNOTATION in new.metadata.annotations
     pod = replace(pod, metadata=replace(pod.metadata, labels=labels), spec=spec)
     live = world.update_in_place(live, pod, restarts=restarts)
@@ -126,13 +145,18 @@ def needs_recreation(
 
 
 def assumptions_of(world: World, item: Workload) -> Iterator[str]:
-    """Yield what is assumed about OpenKruise's settings, if they matter to the change."""
-    if _hooks_of(world, owner := Owner.of(item)) and not world.keeps_waiting:
-        names, hooks = _waiting(world, owner)
-        waits = inflect(len(names), "is waiting", "are waiting")
-        also = f", although {join_few_names(names)} {waits} for {hooks}" if names else ""
-        yield f"its lifecycle hooks pass at once{also}"
-    before = world.initial.store.workloads.get(owner, item)
-    old, new = ([c.resources for c in each.template.spec.containers] for each in (before, item))
-    if item.pod_update_policy in IN_PLACE and old != new:
+    """Yield clauses on what the simulation assumes about a workload's hooks and OpenKruise."""
+    owner = Owner.of(item)
+    if _hooks_of(world, owner) and not world.keeps_waiting:
+        assumption = "its lifecycle hooks pass at once"
+        pod_names, hooks = _waiting_pods_and_hooks(world, owner)
+        if pod_names:
+            verb = inflect(len(pod_names), "is waiting", "are waiting")
+            assumption += f", although {join_few_names(pod_names)} {verb} for {hooks}"
+        yield assumption
+
+    original = world.initial.store.workloads.get(owner, item)
+    old_resources = [container.resources for container in original.template.spec.containers]
+    new_resources = [container.resources for container in item.template.spec.containers]
+    if item.pod_update_policy in IN_PLACE and old_resources != new_resources:
         yield "OpenKruise recreates pods for new resources (InPlaceWorkloadVerticalScaling is off)"

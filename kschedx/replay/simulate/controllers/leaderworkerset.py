@@ -1,4 +1,10 @@
-"""The LeaderWorkerSet controller, together with the StatefulSets through which it runs its groups.
+"""Simulates the LeaderWorkerSet controller, and the StatefulSets through which it runs its pods.
+
+A LeaderWorkerSet runs numbered groups, each of one leader pod and its workers. In the set `llm`,
+the pod `llm-2` leads the group with *index* 2, and `llm-2-1` is the worker at *position* 1 of that
+group. In a real cluster, one StatefulSet has all leaders, and each group has another for its
+workers. An update lowers the *partition* of the leaders' StatefulSet step by step. Leaders from
+that index up are replaced, and their workers follow them.
 
 Upstream: kubernetes-sigs/lws pkg/controllers/leaderworkerset_controller.go, pod_controller.go,
 pkg/webhooks/pod_webhook.go (0.10).
@@ -11,7 +17,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from fractions import Fraction
 from operator import itemgetter
-from typing import ClassVar, Final
+from typing import ClassVar, Final, NamedTuple
 
 from kschedx.base.record import Record, replace
 from kschedx.model.api.meta import LabelSelector, LabelSelectorRequirement
@@ -50,8 +56,20 @@ from kschedx.replay.simulate.pod_limit import MAX_PODS_PER_CONTROLLER
 from kschedx.replay.simulate.world import World
 
 _MOMENT_SECONDS: Final = Fraction(1, 10)
+"""A short delay, which lets the scheduler act before the controller does."""
+
+_LEADER: Final = 0
+"""The position of the leader in its group."""
 
 _Groups = dict[int, dict[int, LivePod]]
+"""The existing pods, by the index of their group and then by their position in it."""
+
+
+class _Workers(NamedTuple):
+    """The workers that were created for one leader pod."""
+
+    leader_uid: str
+    positions: set[int]
 
 
 class GroupState(Record):
@@ -66,24 +84,28 @@ class GroupState(Record):
 
 
 def wanted_groups(replicas: int, limits: RolloutLimits, unfinished: int) -> int:
-    """Return how many groups run while `unfinished` of the first `replicas` are old or not Ready.
+    """Return how many groups run during an update, including the surge groups.
 
+    `unfinished` is the number of regular groups that are still old or not Ready.
     Upstream: calculateRollingUpdateReplicas.
     """
     if unfinished > limits.max_surge:
         return replicas + limits.max_surge
+    # Towards the end, only those surge groups stay that maxUnavailable still requires.
     return replicas + max(unfinished - limits.max_unavailable, 0)
 
 
 def next_partition(groups: Sequence[GroupState], at_once: int) -> int:
-    """Return the lowest group that may be updated, if `at_once` groups may be in progress.
+    """Return the lowest index that may be updated, if `at_once` groups may be in progress.
 
     Upstream: rollingUpdatePartition.
     """
-    first_done = max((index + 1 for index, group in enumerate(groups) if not group.done), default=0)
-    lowest = max(first_done - at_once, 0)
+    # The update goes from the highest index down. All groups from `done_from` up have finished.
+    done_from = max((index + 1 for index, group in enumerate(groups) if not group.done), default=0)
+    lowest = max(done_from - at_once, 0)
+    # Each group further down that is not Ready uses up one of the `at_once` places.
     partition = lowest + sum(not group.ready for group in groups[:lowest])
-    # The update of a group that is down anyway costs nothing.
+    # But a group that is down anyway, or already updated, can be included at no cost.
     for index in range(min(partition, len(groups) - 1), lowest - 1, -1):
         if groups[index].ready and not groups[index].updated:
             break
@@ -91,30 +113,37 @@ def next_partition(groups: Sequence[GroupState], at_once: int) -> int:
     return partition
 
 
-def _with_exclusive_topology(pod: Pod, key: str, value: str | None) -> Pod:
-    """Return the pod with the rules that give its group one `key` domain for itself.
+def _pod_templates(item: LeaderWorkerSet) -> tuple[PodTemplate, PodTemplate]:
+    """Return the template of the leaders, and that of the workers."""
+    return item.template_at(_LEADER), item.template_at(1)
 
-    `value` is the domain of the group's leader, if the pod is a worker. A worker only selects that.
+
+def _with_exclusive_topology(pod: Pod, topology_key: str, leader_domain: str | None) -> Pod:
+    """Return the pod with the rules that give its group a domain, such as a rack, for itself.
+
+    A worker gets a node selector for `leader_domain`. If that is None, as for a leader, the pod
+    gets an affinity to its own group and an anti-affinity to all other groups.
     """
-    if value is not None:
-        return pod.with_spec(node_selector={**pod.spec.node_selector, key: value})
+    if leader_domain is not None:
+        return pod.with_spec(node_selector={**pod.spec.node_selector, topology_key: leader_domain})
 
-    def with_term(rules: PodAffinity | None, *tests: LabelSelectorRequirement) -> PodAffinity:
+    def with_term(rules: PodAffinity | None, *expressions: LabelSelectorRequirement) -> PodAffinity:
         rules = rules or PodAffinity()
-        term = PodAffinityTerm(label_selector=LabelSelector({}, tests), topology_key=key)
+        selector = LabelSelector({}, expressions)
+        term = PodAffinityTerm(label_selector=selector, topology_key=topology_key)
         return replace(rules, required=(*rules.required, term))
 
-    group_key = (pod.labels[GROUP_KEY_LABEL],)
+    own_group = (pod.labels[GROUP_KEY_LABEL],)
     affinity = pod.spec.affinity or Affinity()
     affinity = replace(
         affinity,
         pod_affinity=with_term(
-            affinity.pod_affinity, LabelSelectorRequirement(GROUP_KEY_LABEL, "In", group_key)
+            affinity.pod_affinity, LabelSelectorRequirement(GROUP_KEY_LABEL, "In", own_group)
         ),
         pod_anti_affinity=with_term(
             affinity.pod_anti_affinity,
             LabelSelectorRequirement(GROUP_KEY_LABEL, "Exists"),
-            LabelSelectorRequirement(GROUP_KEY_LABEL, "NotIn", group_key),
+            LabelSelectorRequirement(GROUP_KEY_LABEL, "NotIn", own_group),
         ),
     )
     return pod.with_spec(affinity=affinity)
@@ -127,43 +156,58 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
     awaited_state: ClassVar[str] = "Ready"
 
     def __init__(self, world: World, owner: Owner) -> None:
+        """Read the progress of any update from the leaders' StatefulSet, or else from the pods."""
         super().__init__(world, owner)
         snapshot = world.initial.snapshot
-        first = snapshot.get(LeaderWorkerSet, key_of(self.item)) or self.item
-        leaders = snapshot.get(StatefulSet, key_of(first))
-        if leaders is not None and leaders.metadata.labels.get(NAME_LABEL) != first.name:
-            leaders = None
+        original = snapshot.get(LeaderWorkerSet, key_of(self.item)) or self.item
+        leader_set = snapshot.get(StatefulSet, key_of(original))
+        if leader_set is not None and leader_set.metadata.labels.get(NAME_LABEL) != original.name:
+            leader_set = None  # an unrelated StatefulSet with the same name
+
         groups = self._groups()
-        seen = [self._revision(groups[n][0]) for n in sorted(groups) if 0 in groups[n]]
-        stated = leaders.template.metadata.labels if leaders is not None else {}
-        self._update = stated.get(TEMPLATE_REVISION_LABEL, seen[-1] if seen else "")
+        leaders = [groups[index][_LEADER] for index in sorted(groups) if _LEADER in groups[index]]
+        leader_revisions = [self._revision(leader) for leader in leaders]
+        # An update begins at the highest index, so that leader has the newest revision.
+        newest_revision = leader_revisions[-1] if leader_revisions else ""
+        template_labels = leader_set.template.metadata.labels if leader_set is not None else {}
+        self._update_revision = template_labels.get(TEMPLATE_REVISION_LABEL, newest_revision)
         """The revision that updated pods have."""
-        self._current = seen[0] if seen else self._update
+        self._current_revision = leader_revisions[0] if leader_revisions else self._update_revision
         """The revision that a recreated leader below the partition gets."""
-        self._versions = {self._update: first}
-        self._count = first.replicas if leaders is None else leaders.replicas
-        """The number of groups that run now, including the surge."""
-        old = sum(revision != self._update for revision in seen)
-        self._partition = max(old, first.partition) if leaders is None else leaders.partition
-        alike = {n: g for n, g in groups.items() if len({*map(self._revision, g.values())}) == 1}
-        self._workers = {
-            n: (members[0].uid, members.keys() - {0})
-            for n, members in alike.items()
-            if 0 in members
-        }
-        """For each group, the uid of the leader that has workers, and their positions."""
+        self._versions = {self._update_revision: original}
+        """The LeaderWorkerSet as it was at each known revision."""
+        self._group_count = original.replicas if leader_set is None else leader_set.replicas
+        """The number of groups that should run now, including the surge."""
+        old_leaders = sum(revision != self._update_revision for revision in leader_revisions)
+        self._partition = (
+            max(old_leaders, original.partition) if leader_set is None else leader_set.partition
+        )
+        """The lowest index of a group that gets the new revision."""
+
+        self._workers: dict[int, _Workers] = {}
+        """The workers of each group's leader, by group index. Other workers are left over."""
+        for index, group in groups.items():
+            # If a group has several revisions, its workers are taken to be an earlier leader's.
+            revisions = {self._revision(live) for live in group.values()}
+            if len(revisions) == 1 and _LEADER in group:
+                self._workers[index] = _Workers(group[_LEADER].uid, group.keys() - {_LEADER})
         self._may_create = 0
+        """How many more pods the current sync may create."""
         pods = world.initial.store.pods_of(owner)
         self._is_gang = any(GROUP_ANNOTATION in live.pod.metadata.annotations for live in pods)
+        """Whether the pods belong to PodGroups, which are scheduled as a whole or not at all."""
         self._restarting: set[int] = set()
         """The groups whose new leader is created only when all their pods are gone."""
 
     def _groups(self) -> _Groups:
+        """Group the existing pods by their names: NAME-INDEX, or NAME-INDEX-POSITION."""
         groups: _Groups = {}
         for live in self.world.store.pods_of(self.owner):
-            index, _, position = live.pod.name.removeprefix(f"{self.owner.name}-").partition("-")
-            if f"{index}{position}".isascii() and index.isdecimal() and f"0{position}".isdecimal():
-                groups.setdefault(int(index), {})[int(position or 0)] = live
+            suffix = live.pod.name.removeprefix(f"{self.owner.name}-")
+            index, _, position = suffix.partition("-")
+            has_numbers = index.isdecimal() and (not position or position.isdecimal())
+            if has_numbers and suffix.isascii():
+                groups.setdefault(int(index), {})[int(position or _LEADER)] = live
         return groups
 
     def _revision(self, live: LivePod) -> str:
@@ -173,11 +217,11 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
         return self.item.desired_pods
 
     def updated_pods(self, pods: Sequence[LivePod]) -> Sequence[LivePod]:
-        return [live for live in pods if self._revision(live) == self._update]
+        return [live for live in pods if self._revision(live) == self._update_revision]
 
     def has_template(self, live: LivePod, template: PodTemplate) -> bool:
         version = self._versions.get(self._revision(live))
-        return version is not None and template in (version.template_at(0), version.template_at(1))
+        return version is not None and template in _pod_templates(version)
 
     def sync(self) -> None:
         world = self.world
@@ -186,15 +230,17 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
             return
         if SUBGROUP_EXCLUSIVE_TOPOLOGY in item.metadata.annotations:
             world.not_checked[str(self.owner)] = Unknown.NOT_MODELLED.of("an exclusive subgroup")
-        before = self._count, self._partition, self._update
-        self._plan(item)
-        if before != (self._count, self._partition, self._update):
-            world.dirty[self.owner] = None
+        before = self._group_count, self._partition, self._update_revision
+        self._plan_update(item)
+        if before != (self._group_count, self._partition, self._update_revision):
+            world.dirty[self.owner] = None  # ask for another sync, which plans the next step
         groups = self._groups()
         existing = sum(
-            min(len(members), item.group_size) for n, members in groups.items() if n < self._count
+            min(len(group), item.group_size)
+            for index, group in groups.items()
+            if index < self._group_count
         )
-        missing = self._count * item.group_size - existing
+        missing = self._group_count * item.group_size - existing
         self._may_create = cap_pods_to_create(world, self.owner, existing, missing)
         for index, group in sorted(groups.items()):
             self._sync_group(index, group)
@@ -204,78 +250,80 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
 
     @property
     def _indexes(self) -> range:
-        most = max(MAX_PODS_PER_CONTROLLER, self.world.initial.count_active(self.owner))
-        return range(min(self._count, most))
+        """The indexes of the groups that should run, up to the limit of what is simulated."""
+        limit = max(MAX_PODS_PER_CONTROLLER, self.world.initial.count_active(self.owner))
+        return range(min(self._group_count, limit))
 
     def _record_revision(self, item: LeaderWorkerSet) -> bool:
         """Make the present templates the revision of updated pods; return whether it changes."""
-        templates = (item.template_at(0), item.template_at(1))
-        known = self._versions.items()
-        same = (
-            key
-            for key, version in known
-            if (version.template_at(0), version.template_at(1)) == templates
-        )
-        before = self._update
-        found = next(same, None)
-        self._update = "".join(map(template_hash, templates)) if found is None else found
-        self._versions[self._update] = item
-        return self._update != before
+        templates = _pod_templates(item)
+        previous = self._update_revision
+        for revision, version in self._versions.items():
+            if _pod_templates(version) == templates:  # no change, or a rollback
+                self._update_revision = revision
+                break
+        else:
+            self._update_revision = "".join(map(template_hash, templates))
+        self._versions[self._update_revision] = item
+        return self._update_revision != previous
 
-    def _plan(self, item: LeaderWorkerSet) -> None:
+    def _plan_update(self, item: LeaderWorkerSet) -> None:
         """Set the size and the partition of the leaders' StatefulSet.
 
         Upstream: rollingUpdateParameters.
         """
         replicas = item.replicas
         limits = item.limits
-        count = self._count
+        count = self._group_count
+        is_scaling_up = count < replicas
         if self._record_revision(item):
+            # An update begins. At first, only the groups that are added get the new revision.
             self._partition = min(replicas, count)
-            surged = wanted_groups(replicas, limits, replicas)
-            self._count = replicas if count < replicas else surged
-        elif count < replicas or (self._partition == 0 and count == replicas):
-            self._count = replicas
+            with_surge = wanted_groups(replicas, limits, unfinished=replicas)
+            self._group_count = replicas if is_scaling_up else with_surge
+        elif is_scaling_up or (self._partition == 0 and count == replicas):
+            self._group_count = replicas
         else:
-            states = self._states()
+            # An update or a scale-down is under way. The partition never rises in it.
+            states = self._group_states()
             at_once = limits.max_unavailable + count - replicas
             self._partition = min(self._partition, next_partition(states, at_once))
             unfinished = sum(not state.done for state in states[:replicas])
-            self._count = wanted_groups(replicas, limits, unfinished)
-        self._partition = max(self._partition, item.partition)
+            self._group_count = wanted_groups(replicas, limits, unfinished)
+        self._partition = max(self._partition, item.partition)  # the one that the user has set
 
-    def _states(self) -> list[GroupState]:
+    def _group_states(self) -> list[GroupState]:
         groups = self._groups()
-        return [self._state(groups.get(n, {})) for n in self._indexes]
+        return [self._state_of(groups.get(index, {})) for index in self._indexes]
 
-    def _state(self, group: Mapping[int, LivePod]) -> GroupState:
-        if 0 not in group:
+    def _state_of(self, group: Mapping[int, LivePod]) -> GroupState:
+        """Return the state of a group. Only pods with the leader's revision count as members."""
+        if _LEADER not in group:
             return GroupState()
-        revision = self._revision(group[0])
+        revision = self._revision(group[_LEADER])
         size = self._versions[revision].group_size if revision in self._versions else len(group)
-        of_revision = [live for live in group.values() if self._revision(live) == revision]
-        ready = len(of_revision) >= size and all(live.ready and live.active for live in of_revision)
-        return GroupState(ready, revision == self._update)
+        members = [live for live in group.values() if self._revision(live) == revision]
+        ready = len(members) >= size and all(live.ready and live.active for live in members)
+        return GroupState(ready, revision == self._update_revision)
 
     def _sync_group(self, index: int, group: Mapping[int, LivePod]) -> None:
         """Delete the workers of an earlier leader, and restart a group that has lost a worker."""
         world = self.world
-        leader = group.get(0)
-        uid, positions = self._workers.pop(index, (None, set()))
-        if leader is None or leader.uid != uid:
-            positions = set()
-        others = (group[position] for position in sorted(group.keys() - positions - {0}))
-        orphans = [live for live in others if not live.terminating]
-        is_replacing = world.pods_changed_at == world.now and not (leader and leader.node)
-        if not (orphans and is_replacing and self._deletion_lags()):
-            for live in orphans:
-                world.delete(live.key, why="its leader is gone")
+        leader = group.get(_LEADER)
+        workers = self._workers.pop(index, None)
+        positions: set[int] = set()
+        if leader is not None and workers is not None and workers.leader_uid == leader.uid:
+            positions = workers.positions
+        self._delete_orphans(group, positions)
         if leader is None:
             return
-        self._workers[index] = leader.uid, positions
-        starting = any(live.pod.status.phase == "Pending" for live in group.values())
-        lost = any(position not in group or not group[position].active for position in positions)
-        if leader.active and lost and self.item.restarts_group(starting=starting):
+
+        self._workers[index] = _Workers(leader.uid, positions)
+        is_starting = any(live.pod.status.phase == "Pending" for live in group.values())
+        has_lost_worker = any(
+            position not in group or not group[position].active for position in positions
+        )
+        if leader.active and has_lost_worker and self.item.restarts_group(starting=is_starting):
             self._restarting.add(index)
             for live in group.values():
                 world.delete(live.key, why="its group has lost a pod, and restarts")
@@ -283,51 +331,83 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
             if live.terminal:
                 world.delete(live.key, why="it has ended")
 
-    def _in_any_order(self, indexes: Collection[int]) -> list[int]:
-        """Return groups whose pods are created together, in the order of this simulation."""
-        falling = len(indexes) > 1 and self.world.happens(Race.HIGHEST_FIRST, self.owner)
-        return sorted(indexes, reverse=falling)
+    def _delete_orphans(self, group: Mapping[int, LivePod], current_positions: set[int]) -> None:
+        """Delete the workers of a group that do not belong to its current leader."""
+        world = self.world
+        orphan_positions = sorted(group.keys() - current_positions - {_LEADER})
+        orphans = [
+            group[position] for position in orphan_positions if not group[position].terminating
+        ]
+        leader = group.get(_LEADER)
+        leader_is_being_replaced = world.pods_changed_at == world.now and not (
+            leader and leader.node
+        )
+        if orphans and leader_is_being_replaced and self._postpone_deletion():
+            return
+        for live in orphans:
+            world.delete(live.key, why="its leader is gone")
+
+    def _in_creation_order(self, indexes: Collection[int]) -> list[int]:
+        """Sort the indexes of groups whose pods are created at the same time.
+
+        The real order is a race, so it is ascending in some simulations and descending in others.
+        """
+        descending = len(indexes) > 1 and self.world.happens(Race.HIGHEST_FIRST, self.owner)
+        return sorted(indexes, reverse=descending)
 
     def _create_leaders(self, groups: _Groups) -> bool:
         """Create the missing leaders. Return False if one is refused, which ends the set's sync."""
-        self._restarting &= groups.keys()
-        taken = self._restarting | {index for index, group in groups.items() if 0 in group}
-        return all(
-            self._create(n, 0, self._current if n < self._partition else self._update)
-            for n in self._in_any_order(set(self._indexes) - taken)
-        )
+        self._restarting &= groups.keys()  # a restarting group is done waiting once it has no pod
+        with_leader = {index for index, group in groups.items() if _LEADER in group}
+        missing = set(self._indexes) - self._restarting - with_leader
+        for index in self._in_creation_order(missing):
+            revision = self._current_revision if index < self._partition else self._update_revision
+            if not self._create(index, _LEADER, revision):
+                return False
+        return True
 
     def _missing_workers(self, index: int, group: Mapping[int, LivePod]) -> list[int]:
-        """Return the positions to fill now.
-
-        A worker of an earlier leader holds up those above it.
-        """
+        """Return the positions in a group at which workers are created now."""
         item = self.item
-        leader = group.get(0)
-        if leader is None or not leader.active or index >= self._count or index in self._restarting:
+        leader = group.get(_LEADER)
+        if leader is None or not leader.active:
             return []
-        placed = leader.node or EXCLUSIVE_TOPOLOGY not in item.metadata.annotations
-        if not (leader.ready if item.spec.startup_policy == "LeaderReady" else placed):
+        if index >= self._group_count or index in self._restarting:
             return []
+        if item.spec.startup_policy == "LeaderReady":
+            if not leader.ready:
+                return []
+        elif EXCLUSIVE_TOPOLOGY in item.metadata.annotations and not leader.node:
+            return []  # the workers must select the domain of the leader's node
         size = self._versions.get(self._revision(leader), item).group_size
-        earlier = group.keys() - self._workers[index][1] - {0}
-        end = min(size, len(group) + self._may_create + 1, *earlier)
+        # A worker of an earlier leader that still exists holds up the positions above its own.
+        orphan_positions = group.keys() - self._workers[index].positions - {_LEADER}
+        end = min(size, len(group) + self._may_create + 1, *orphan_positions)
         return [position for position in range(1, end) if position not in group]
 
     def _create_workers(self, groups: _Groups) -> None:
-        """Create the missing workers. Each group has its own StatefulSet, so these race."""
+        """Create the missing workers. Each group has its own StatefulSet, so the groups race."""
         world = self.world
-        due = {n: missing for n in groups if (missing := self._missing_workers(n, groups[n]))}
-        pods = [(n, position) for n in self._in_any_order(due) for position in due[n]]
-        if pods and world.happens(Race.WORKERS_LAG, self.owner):
-            if (at := world.pods_changed_at + 2 * world.timing.gone_seconds) > world.now:
-                world.event_queue.add(at, RESYNC, self.owner)
+        missing_by_group = {}
+        for index, group in groups.items():
+            if positions := self._missing_workers(index, group):
+                missing_by_group[index] = positions
+        new_workers = [
+            (index, position)
+            for index in self._in_creation_order(missing_by_group)
+            for position in missing_by_group[index]
+        ]
+        if new_workers and world.happens(Race.WORKERS_LAG, self.owner):
+            # The workers come late: only after the pods have been unchanged for a while.
+            due_at = world.pods_changed_at + 2 * world.timing.gone_seconds
+            if due_at > world.now:
+                world.event_queue.add(due_at, RESYNC, self.owner)
                 return
-            pods.sort(key=itemgetter(1))
-        for index, position in pods:
-            leader = groups[index][0]
+            new_workers.sort(key=itemgetter(1))  # by position, so that the groups take turns
+        for index, position in new_workers:
+            leader = groups[index][_LEADER]
             if self._create(index, position, self._revision(leader), leader):
-                self._workers[index][1].add(position)
+                self._workers[index].positions.add(position)
 
     def _create(
         self, index: int, position: int, revision: str, leader: LivePod | None = None
@@ -338,8 +418,9 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
         if self._may_create <= 0:
             return False
         name = f"{item.name}-{index}-{position}" if position else f"{item.name}-{index}"
-        earlier = world.initial.store.pods.get(f"{item.namespace}/{item.name}-{index}")
-        key = earlier.pod.labels.get(GROUP_KEY_LABEL) if earlier is not None else None
+        # The group keeps the key that its leader has in the snapshot.
+        first_leader = world.initial.store.pods.get(f"{item.namespace}/{item.name}-{index}")
+        group_key = first_leader.pod.labels.get(GROUP_KEY_LABEL) if first_leader else None
         if self._is_gang:
             world.not_checked[str(self.owner)] = Unknown.NOT_MODELLED.of("its gang scheduling")
         if revision not in self._versions:
@@ -347,7 +428,7 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
         labels = {
             NAME_LABEL: item.name,
             GROUP_INDEX_LABEL: str(index),
-            GROUP_KEY_LABEL: key or f"{item.name}-{index}",
+            GROUP_KEY_LABEL: group_key or f"{item.name}-{index}",
             WORKER_INDEX_LABEL: str(position),
             TEMPLATE_REVISION_LABEL: revision,
         }
@@ -355,51 +436,84 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
         ensure_claims(world, item, name)
         pod = pod_from_template(template, item, name, labels, world.timestamp())
         pod = with_claims(pod, claims_of(item, name))
-        if key := item.metadata.annotations.get(EXCLUSIVE_TOPOLOGY):
-            node = world.cache.node(leader.node) if leader is not None else None
-            pod = _with_exclusive_topology(pod, key, node.labels.get(key) if node else None)
+        if topology_key := item.metadata.annotations.get(EXCLUSIVE_TOPOLOGY):
+            leader_node = world.cache.node(leader.node) if leader is not None else None
+            leader_domain = leader_node.labels.get(topology_key) if leader_node else None
+            pod = _with_exclusive_topology(pod, topology_key, leader_domain)
         created = world.create(world.admission.admit_pod(pod), self.owner)
-        self._may_create -= created
+        if created:
+            self._may_create -= 1
         return created
 
-    def _deletion_lags(self) -> bool:
-        """Return whether the scheduler tries a new leader first.
+    def _postpone_deletion(self) -> bool:
+        """Return whether the scheduler tries a new leader before the controller deletes old pods.
 
-        If so, sync again a moment later.
+        That is a race. If the scheduler wins it, plan another sync for a moment later.
         """
-        if lags := self.world.happens(Race.DELETION_LAGS, self.owner):
+        scheduler_wins = self.world.happens(Race.DELETION_LAGS, self.owner)
+        if scheduler_wins:
             self.world.event_queue.add(self.world.now + _MOMENT_SECONDS, RESYNC, self.owner)
-        return lags
+        return scheduler_wins
 
     def _delete_leaders(self) -> None:
         """Delete surplus leaders, and outdated ones from the partition up, like a StatefulSet."""
         world = self.world
-        limits = self.item.limits
         groups = self._groups()
-        for index in sorted(n for n in groups if n >= self._count and 0 in groups[n]):
-            world.delete(groups[index][0].key, why="one group too many")
-        leaders = {n: groups[n][0] for n in self._indexes if 0 in groups.get(n, ())}
-        down = set(self._indexes) - {n for n, live in leaders.items() if live.ready and live.active}
-        old = [n for n, live in leaders.items() if self._revision(live) != self._update]
-        if not down and not old:
-            self._current = self._update
-        outdated = [n for n in reversed(old) if n >= self._partition and leaders[n].active]
-        is_creating = any(pod.created == world.now and not pod.node for pod in leaders.values())
-        if outdated and is_creating and self._deletion_lags():
+        for index in sorted(groups):
+            if index >= self._group_count and _LEADER in groups[index]:
+                world.delete(groups[index][_LEADER].key, why="one group too many")
+
+        leaders = {
+            index: groups[index][_LEADER]
+            for index in self._indexes
+            if _LEADER in groups.get(index, ())
+        }
+        available = {index for index, live in leaders.items() if live.ready and live.active}
+        unavailable = set(self._indexes) - available
+        old = [
+            index
+            for index, live in leaders.items()
+            if self._revision(live) != self._update_revision
+        ]
+        if not unavailable and not old:
+            self._current_revision = self._update_revision  # the update is complete
+
+        outdated = [
+            index for index in reversed(old) if index >= self._partition and leaders[index].active
+        ]
+        has_new_leader = any(
+            live.created == world.now and not live.node for live in leaders.values()
+        )
+        if outdated and has_new_leader and self._postpone_deletion():
             return
-        if world.server.enabled("MaxUnavailableStatefulSet"):
-            counted = sum(index >= self._partition or not world.server.since(38) for index in down)
-            room = max(max(limits.max_surge + limits.max_unavailable, 1) - counted, 0)
-            broken = [index for index in outdated if index in down and world.server.minor >= 37]
-            chosen = broken + [index for index in outdated if index not in broken][:room]
-        else:
-            chosen = [index for index in outdated[:1] if index >= max(down, default=0)]
-        for index in chosen:
+        for index in self._choose_leaders_to_update(outdated, unavailable):
             world.delete(leaders[index].key, why="its revision is old")
+
+    def _choose_leaders_to_update(self, outdated: list[int], unavailable: set[int]) -> list[int]:
+        """Return which of the `outdated` leaders their StatefulSet deletes now.
+
+        Both arguments hold group indexes. `outdated` begins with the highest.
+        """
+        server = self.world.server
+        if not server.enabled("MaxUnavailableStatefulSet"):
+            # One leader at a time, and only while all leaders above it are available.
+            if outdated and outdated[0] >= max(unavailable, default=0):
+                return [outdated[0]]
+            return []
+        limits = self.item.limits
+        max_unavailable = max(limits.max_surge + limits.max_unavailable, 1)
+        # Since Kubernetes 1.38, pods below the partition do not count towards maxUnavailable.
+        counted = sum(index >= self._partition or not server.since(38) for index in unavailable)
+        budget = max(max_unavailable - counted, 0)
+        # Since 1.37, outdated pods that are unavailable anyway are deleted whatever the budget is.
+        broken = [index for index in outdated if index in unavailable and server.minor >= 37]
+        others = [index for index in outdated if index not in broken]
+        return broken + others[:budget]
 
     def held_by(self, old: Sequence[LivePod], *, healthy: bool) -> str:
         partition = self.item.partition
-        states = self._states()
-        if old and all(s.ready for s in states) and all(s.updated for s in states[partition:]):
+        states = self._group_states()
+        all_are_ready = all(state.ready for state in states)
+        if old and all_are_ready and all(state.updated for state in states[partition:]):
             return f"partition {partition} keeps groups below {partition} at the old revision"
         return ""

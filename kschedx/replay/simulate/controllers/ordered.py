@@ -1,201 +1,112 @@
-"""The controller for named pods that an operator replaces in order.
+"""Simulates an operator, such as Strimzi or CloudNativePG, that replaces its pods in a set order.
 
-Each operator is a row in `model/ecosystem/pod_replacement.py`. As in a real cluster, a pod of a
-StatefulSet is recreated by that StatefulSet's controller, from the template that the operator
-wrote.
+It helps to answer "will the rollout finish if these database pods get more memory?". The pods are
+*named pods*: each is deleted and then created again with the same name. `NamedPods` presents the
+pods of one custom resource as a workload. The rules of each operator are a `PodReplacement` in
+`model/ecosystem/pod_replacement.py`. They sort the pods into *roles*, such as replicas and primary,
+that are replaced one after another. As in a real cluster, a pod of a StatefulSet is recreated by
+that StatefulSet's controller, from the template that the operator wrote.
 """
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from functools import partial
-from typing import ClassVar, Final, TypeVar, cast
+from collections.abc import Iterator, Mapping, Sequence
+from typing import ClassVar, TypeVar, cast
 
-from kschedx.base.lazy_regex import lazy_compile
-from kschedx.base.record import Record, replace
+from kschedx.base.record import replace
 from kschedx.base.words import format_count, inflect, join_names
 from kschedx.model.api.meta import kind_name
 from kschedx.model.api.pod import Pod, PodSpec, PodStatus, PodTemplate
 from kschedx.model.api.quantity import CPU, MEMORY, to_milli
 from kschedx.model.api.workloads.named_pod import NamedPod
 from kschedx.model.api.workloads.named_pods import NamedPods
+from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.operated.pod_requests import raised_limits
 from kschedx.model.cluster.ownership import Owner
-from kschedx.model.ecosystem.pod_replacement import UNLISTED, Guard, PodReplacement, Role, StuckPod
+from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.ecosystem.pod_replacement import UNLISTED, Guard, PodReplacement, Role
 from kschedx.replay.simulate.controllers.controller import Controller
 from kschedx.replay.simulate.controllers.facts import OutsideWait
+from kschedx.replay.simulate.controllers.image_versions import (
+    has_same_version,
+    image_version,
+    is_version_upgrade,
+    main_image_of,
+    why_no_rolling_upgrade,
+)
+from kschedx.replay.simulate.controllers.operator_order import (
+    Slot,
+    next_deletions,
+    replacement_order,
+)
 from kschedx.replay.simulate.controllers.statefulset import StatefulSetController
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.named_pods import MAX_SET_SIZE, basis_of, replacement_for
 from kschedx.replay.simulate.world import World
 
 T = TypeVar("T")
-_VERSION_TAG: Final = lazy_compile(r":v?([0-9]{1,9}(?:\.[0-9]{1,9}){0,2})[^/]*$")
-
-
-class Slot(Record):
-    """The place of one named pod in an operator's order."""
-
-    role: Role
-    live: LivePod | None
-    """The pod that has the name now; None between its removal and the creation of the next."""
-    outdated: bool
-    tiers: frozenset[tuple[str, str]] = frozenset()
-    """Those of the operator's `tiers` that the pod belongs to."""
-
-    @property
-    def down(self) -> bool:
-        return self.live is None or self.live.terminating or not self.live.ready
-
-
-def replacement_order(
-    pods: Mapping[str, Mapping[str, str]], row: PodReplacement, choose: Callable[[int], int]
-) -> list[tuple[str, Role]]:
-    """Return the names of `pods`, which are given with their labels, in the operator's order.
-
-    Where lag or leadership decides, `choose` picks the pod with which the role begins.
-    """
-
-    def by_name(name: str) -> tuple[str, int, str]:
-        stem, _, number = name.rpartition("-")
-        if not (number.isascii() and number.isdecimal()):
-            return name, 0, name
-        return stem, -int(number) if row.highest_first else int(number), name
-
-    order = []
-    for rank, role in enumerate(row.roles):
-        names = sorted((name for name in pods if row.rank_of(pods[name]) == rank), key=by_name)
-        first = choose(len(names)) if role.open_order and len(names) > 1 else 0
-        order += [(name, role) for name in (*names[first:], *names[:first])]
-    return order
-
-
-def next_deletions(slots: Sequence[Slot], row: PodReplacement) -> Iterator[LivePod]:
-    """Yield the outdated pods that the operator deletes now. `slots` are in its order."""
-    if row.unready_first:
-        unready = (slot for slot in reversed(slots) if slot.down)
-        slots = [*unready, *(slot for slot in slots if not slot.down)]
-        slots.sort(key=lambda slot: row.roles.index(slot.role))
-    down = [slot for slot in slots if slot.down] if row.counts_later_pods else []
-    old = {
-        (old_slot.role, old_slot.tiers): old_slot
-        for old_slot in slots
-        if old_slot.outdated and old_slot.live is not None
-    }
-    for slot in slots:
-        if any(
-            _follows(slot, other, row) and not _follows(other, slot, row) for other in old.values()
-        ):
-            continue
-        live = slot.live
-        has_room = len(down) < row.max_unavailable
-        outdated = live if slot.outdated and live is not None and not live.terminating else None
-        if slot.down:
-            if outdated and _replaces_stuck(outdated, row) and (has_room or row.counts_later_pods):
-                yield outdated
-            down += [] if row.counts_later_pods else [slot]
-        elif outdated and has_room and not _is_needed(slot, slots, down, row.guards_off):
-            yield outdated
-            down.append(slot)
-        elif outdated and not row.passes_waiting_pods:
-            return
-
-
-def _follows(slot: Slot, other: Slot, row: PodReplacement) -> bool:
-    """Whether a tier of one pod comes after a tier of the other. Upstream: ECK's Node.DependsOn."""
-    ours, theirs = (
-        [n for n, labels in enumerate(row.tier_order) if each.tiers.intersection(labels)]
-        for each in (slot, other)
-    )
-    is_last = other.role.one_at_a_time and not slot.role.one_at_a_time
-    return bool(ours and theirs) and max(ours) > min(theirs) and not is_last
-
-
-def _is_needed(
-    slot: Slot, slots: Sequence[Slot], down: Sequence[Slot], off: frozenset[Guard]
-) -> bool:
-    """Whether a Ready pod must stay for now, for the sake of its role or of one of its tiers."""
-    others = [each for each in slots if each is not slot]
-    gone = set(map(id, down))
-    if slot.role.one_at_a_time:
-        left = {each.role for each in others if each.outdated and each.live is not None}
-        if Guard.ONE_AT_A_TIME not in off and any(each.role == slot.role for each in down):
-            return True
-        if Guard.LAST_OF_ROLE not in off and left and slot.role not in left:
-            return True
-    peers = ([id(each) for each in others if tier in each.tiers] for tier in slot.tiers)
-    return Guard.LAST_OF_TIER not in off and any(ids and gone.issuperset(ids) for ids in peers)
 
 
 def creates_allowed(max_surge: int, actual: int, wanted: int) -> int:
-    """Return how many pods may be added to `actual` ones. A negative `max_surge` is no limit."""
+    """Return how many pods may be added, if `actual` pods exist and `wanted` pods are the goal.
+
+    A negative `max_surge` means no limit.
+    """
     return wanted if max_surge < 0 else max(wanted + max_surge - actual, 0)
 
 
-def _replaces_stuck(live: LivePod, row: PodReplacement) -> bool:
-    return row.stuck is StuckPod.ANY or (row.stuck is StuckPod.UNSCHEDULABLE and not live.node)
-
-
-def _image_of(spec: PodSpec, main: str) -> str:
-    """Return the image of the container `main`, or else of the first one."""
-    containers = sorted(spec.containers, key=lambda container: container.name != main)
-    return next((container.image for container in containers), "")
-
-
-def _version_of(image: str, default: str = "") -> tuple[int, ...]:
-    """Return the version in an image's tag.
-
-    `default` applies if it has none, as after redaction.
-    """
-    found = _VERSION_TAG.search(image.partition("@")[0]) or _VERSION_TAG.search(f":{default}")
-    return tuple(map(int, found[1].split("."))) if found else ()
-
-
-def _version_obstacle(row: PodReplacement, old: tuple[int, ...], new: tuple[int, ...]) -> str:
-    """Return what the operator does instead of a rolling update to a version; usually empty."""
-    if not old:
-        return ""
-    if row.stops_for_major_version and not new:
-        return "needs the version in the image's tag"
-    if row.stops_for_major_version and new[0] != old[0]:
-        stops = "stops all instances at once for a new major version"
-        return stops if new > old else "refuses a lower major version"
-    if row.refuses_downgrade and () < new < old[: len(new)]:
-        return "refuses a lower version"
-    for major, minor in row.upgrades_from:
-        if old < (major, minor) and new[:1] > (major,):
-            return f"refuses this version before an upgrade to {major}.{minor} or later"
-    return ""
-
-
 def _with_resources_of(spec: PodSpec, other: PodSpec) -> PodSpec:
+    """Return `spec` with the resources that the containers of the same names have in `other`."""
     resources = {container.name: container.resources for container in other.containers}
     containers = (replace(c, resources=resources.get(c.name, c.resources)) for c in spec.containers)
     return replace(spec, containers=tuple(containers))
 
 
-def _only_resources_differ(templates: Mapping[str, PodTemplate], pod: NamedPod) -> bool:
-    old = templates.get(pod.name, pod.template)
+def _only_resources_differ(old_templates: Mapping[str, PodTemplate], pod: NamedPod) -> bool:
+    """Whether the pod's template has changed, and only in the resources of its containers."""
+    old = old_templates.get(pod.name, pod.template)
     new = pod.template
-    return old != new == replace(old, spec=_with_resources_of(old.spec, new.spec))
+    return old != new and new == replace(old, spec=_with_resources_of(old.spec, new.spec))
 
 
 def _quality_of_service(spec: PodSpec) -> str:
     """Return the pod's QoS class, which no resize may change."""
-    amounts = [
-        (to_milli(c.resources.requests.get(name, 0)), to_milli(c.resources.limits.get(name, 0)))
-        for c in (*spec.containers, *spec.init_containers)
-        for name in (CPU, MEMORY)
-    ]
+    amounts = []
+    for container in (*spec.containers, *spec.init_containers):
+        for resource in (CPU, MEMORY):
+            request = to_milli(container.resources.requests.get(resource, 0))
+            limit = to_milli(container.resources.limits.get(resource, 0))
+            amounts.append((request, limit))
     if all(0 < request == limit for request, limit in amounts):
         return "Guaranteed"
-    return "Burstable" if any(map(any, amounts)) else "BestEffort"
+    return "Burstable" if any(request or limit for request, limit in amounts) else "BestEffort"
 
 
 def _without_priority(template: PodTemplate) -> PodTemplate:
     spec = replace(template.spec, priority_class_name="", priority=None, preemption_policy=None)
     return replace(template, spec=spec)
+
+
+def _count_ready(pods: Sequence[LivePod]) -> int:
+    return sum(live.ready and live.active for live in pods)
+
+
+def _has_request_above_limit(item: NamedPods) -> bool:
+    return any(
+        raised_limits(container.resources.requests, container.resources.limits)
+        for template in item.templates
+        for container in template.spec.containers
+    )
+
+
+def _has_room_to_resize(node: NodeView, old: PodView, new: PodView) -> bool:
+    """Whether the node has room for the requests of `new` in place of those of its pod `old`."""
+    for resource, request in new.requests.items():
+        used_by_others = node.requested.get(resource, 0) - old.requests.get(resource, 0)
+        if used_by_others + request > node.allocatable.get(resource, 0):
+            return False
+    return True
 
 
 class OrderedController(Controller[NamedPods]):
@@ -206,161 +117,192 @@ class OrderedController(Controller[NamedPods]):
     def __init__(self, world: World, owner: Owner) -> None:
         super().__init__(world, owner)
         item = self.item
-        self.row = replacement_for(item)
+        self._default_rules = replacement_for(item)
+        """How the operator replaces pods, without the settings of this custom resource."""
         self.resource = world.snapshot.custom_resource(
             item.group, item.resource_kind, item.namespace, item.name
         )
-        """The custom resource; None if it is not in the snapshot."""
-        self._pause = self.resource.pause if self.resource else ""
-        first = world.initial.store.workloads.get(owner)
-        pods = first.pods if isinstance(first, NamedPods) else ()
-        self._first = {pod.name: pod.template for pod in pods}
-        self._made_from = dict(self._first)
-        """The template of each pod that exists now, unless a StatefulSet has made the pod."""
-        self._versions: list[NamedPods] = []
-        """The versions of the workload that were rolled out, the latest last."""
-        self._rules = self.row
-        """The row with the resource's settings, as it applies to the latest version."""
-        self._order: list[tuple[str, Role]] = []
-        self._deferred: set[str] = set()
-        """The names of the pods that stay until all others exist in the new version."""
-        self._resized = 0
-        self._unknown = ""
-        """The reason why the latest version is not simulated; empty if it is."""
+        """The custom resource; None if it was not read from the cluster."""
+        self._pause_reason = self.resource.pause if self.resource else ""
+        """A clause on the setting that pauses the operator for this resource; usually empty."""
         self._health = self.resource.health if self.resource else ""
-        self._kept: set[str] = set()
-        """The names of the pods that are not deleted while they are Ready and the health is bad."""
-        up = sum(p.ready and p.active for p in world.initial.store.pods_of_workload(owner))
-        self._may_recover = up < len(pods)
-        """Whether a pod that is down explains the health, which then recovers with that pod."""
-        self._recovered = False
+        """The health that the resource's status reports, such as "yellow"."""
         self.basis = basis_of(item)
 
-    # Settings
+        original = world.initial.store.workloads.get(owner)
+        original_pods = original.pods if isinstance(original, NamedPods) else ()
+        self._original_templates = {pod.name: pod.template for pod in original_pods}
+        """The template of each pod at the start of the simulation, by pod name."""
+        self._made_from = dict(self._original_templates)
+        """The template of each pod that exists now, unless a StatefulSet has made the pod."""
+        self._resized_count = 0
+        initial_pods = world.initial.store.pods_of_workload(owner)
+        self._health_may_recover = _count_ready(initial_pods) < len(original_pods)
+        """Whether a pod is down at the start. If so, its return is taken to mend the health."""
+        self._health_has_recovered = False
+
+        # `_plan_rollout` sets the following for each version of the workload.
+        self._versions: list[NamedPods] = []
+        """The versions of the workload that were rolled out, the latest last."""
+        self._rules = self._default_rules
+        """The operator's rules with the resource's settings, for the latest version."""
+        self._order: list[tuple[str, Role]] = []
+        """The name and role of each pod, in the order of replacement."""
+        self._deferred: set[str] = set()
+        """The names of the pods that are replaced only when all others have the new version."""
+        self._blocked_by_health: set[str] = set()
+        """The names of the pods that are not deleted while they are Ready and the health is bad."""
+        self._why_not_simulated = ""
+        """The reason why the latest version is not simulated; empty if it is."""
+
+    # The plan of a rollout
 
     def _setting(self, path: str, default: T) -> T:
-        found: T = self.resource.value(path, default) if self.resource and path else default
-        return found
+        """Return a field below the custom resource's `spec`; `default` if it is not known."""
+        value: T = self.resource.value(path, default) if self.resource and path else default
+        return value
 
-    def _plan(self) -> None:
+    def _plan_rollout(self) -> None:
         """Work out the rules and the order for the workload's present version."""
         item = self.item
-        row = self.row
-        limit = self._setting(row.max_unavailable_path, row.max_unavailable)
-        off = row.guards_off_by(self.resource.metadata.annotations if self.resource else {})
-        limit = len(item.pods) if limit < 0 or Guard.BUDGET in off else limit
-        row = replace(row, max_unavailable=limit, guards_off=off)
-        images = self._images()
-        stated = self._setting("version", "")
-        rises = any(
-            () < _version_of(old, stated) < _version_of(new) for old, new in images.values()
+        rules = self._default_rules
+        max_unavailable = self._setting(rules.max_unavailable_path, rules.max_unavailable)
+        annotations = self.resource.metadata.annotations if self.resource else {}
+        # A guard is a safety check of the operator that an annotation can switch off.
+        guards_off = rules.guards_off_by(annotations)
+        if max_unavailable < 0 or Guard.BUDGET in guards_off:
+            max_unavailable = len(item.pods)  # no limit
+        rules = replace(rules, max_unavailable=max_unavailable, guards_off=guards_off)
+
+        # The order of Elasticsearch's data tiers, and the quorum of the last role (its masters),
+        # matter only in an upgrade to a higher version of the application.
+        images = self._old_and_new_images()
+        stated_version = self._setting("version", "")
+        is_upgrade = any(
+            is_version_upgrade(old, new, stated_version) for old, new in images.values()
         )
-        row = row if rises and Guard.TIER_ORDER not in off else replace(row, tier_order=())
-        last = {pod.name for pod in item.pods if row.rank_of(pod.labels) == len(row.roles) - 1}
-        self._deferred = last if rises and row.quorum else set()
-        if 0 < len(self._deferred) < row.quorum:
-            row = replace(row, roles=(Role("pod"),), tiers=(), max_unavailable=len(item.pods))
-            row = replace(row, bad_health=())
-        self._kept = self._kept_by_health(row, images)
-        self._unknown = "" if self._pause else self._why_no_rolling_update(images)
+        if not is_upgrade or Guard.TIER_ORDER in guards_off:
+            rules = replace(rules, tier_order=())
+        last_rank = len(rules.roles) - 1
+        last_role_pods = {pod.name for pod in item.pods if rules.rank_of(pod.labels) == last_rank}
+        self._deferred = last_role_pods if is_upgrade and rules.quorum else set()
+        if 0 < len(self._deferred) < rules.quorum:
+            # With too few masters for a rolling upgrade, the operator waits for no pod to be Ready.
+            rules = replace(
+                rules,
+                roles=(Role("pod"),),
+                tiers=(),
+                max_unavailable=len(item.pods),
+                bad_health=(),
+            )
+
+        self._blocked_by_health = self._pods_blocked_by_health(rules, images)
+        self._why_not_simulated = "" if self._pause_reason else self._why_no_rolling_update(images)
         labels = {pod.name: pod.labels for pod in item.pods}
-        self._rules, self._order = row, replacement_order(labels, row, self.world.choose)
+        self._order = replacement_order(labels, rules, self.world.choose)
+        self._rules = rules
         self._versions.append(item)
 
     def _why_no_rolling_update(self, images: Mapping[str, tuple[str, str]]) -> str:
         """Return why the operator would not roll out the present version; empty if it would."""
-        row = self.row
+        rules = self._default_rules
         item = self.item
-        changes = list(images.values())
-        if self._versions:  # a rollback starts from the version before it
-            last = self._versions[-1]
-            main = item.main_container
-            changes = [(_image_of(last.template.spec, main), _image_of(item.template.spec, main))]
-        for old, new in changes:
-            if what := _version_obstacle(row, _version_of(old), _version_of(new)):
-                return f"{row.operator} {what}"
-        resources = (
-            container.resources for each in item.templates for container in each.spec.containers
-        )
-        if row.validates_pods and any(raised_limits(r.requests, r.limits) for r in resources):
-            return f"{row.operator} replaces no pod while a request is above its limit"
+        image_changes = list(images.values())
+        if self._versions:
+            # A second change, such as a rollback, starts from the version before it.
+            previous_image = main_image_of(self._versions[-1].template.spec, item.main_container)
+            new_image = main_image_of(item.template.spec, item.main_container)
+            image_changes = [(previous_image, new_image)]
+        for old, new in image_changes:
+            if reason := why_no_rolling_upgrade(rules, image_version(old), image_version(new)):
+                return f"{rules.operator} {reason}"
+        if rules.validates_pods and _has_request_above_limit(item):
+            return f"{rules.operator} replaces no pod while a request is above its limit"
         return ""
 
-    def _images(self) -> dict[str, tuple[str, str]]:
-        """Return the main image that each pod has in the snapshot, and the one that it will get."""
+    def _old_and_new_images(self) -> dict[str, tuple[str, str]]:
+        """Return each pod's main image at the start and the one that it will get, by pod name."""
         item = self.item
+        main = item.main_container
         images = {}
-        any_first = next(iter(self._first.values()), None)
+        # A pod that the change adds is compared with any of the original pods.
+        any_original = next(iter(self._original_templates.values()), None)
         for pod in item.pods:
             live = self.world.initial.store.pods.get(f"{item.namespace}/{pod.name}")
-            old = live.pod if live else self._first.get(pod.name, any_first or pod.template)
-            main = item.main_container
-            images[pod.name] = _image_of(old.spec, main), _image_of(pod.template.spec, main)
+            old_template = self._original_templates.get(pod.name, any_original or pod.template)
+            old_spec = live.pod.spec if live else old_template.spec
+            images[pod.name] = main_image_of(old_spec, main), main_image_of(pod.template.spec, main)
         return images
 
-    def _kept_by_health(
-        self, row: PodReplacement, images: Mapping[str, tuple[str, str]]
+    def _pods_blocked_by_health(
+        self, rules: PodReplacement, images: Mapping[str, tuple[str, str]]
     ) -> set[str]:
-        guard = dict(row.bad_health).get(self._health)
-        if guard is None or guard in row.guards_off:
+        """Return the names of the pods that the application's bad health keeps from restarting."""
+        guard = dict(rules.bad_health).get(self._health)
+        if guard is None or guard in rules.guards_off:
             return set()
         if guard is not Guard.DEGRADED:
             return set(images)
-        return {
-            name
-            for name, (old, new) in images.items()
-            if len(images) > 1 and (_version_of(old) or old) == (_version_of(new) or new)
-        }
+        # In yellow health, a pod restarts only for a new version, or if it is the only pod.
+        if len(images) <= 1:
+            return set()
+        return {name for name, (old, new) in images.items() if has_same_version(old, new)}
 
-    def _holds(self, role: Role) -> bool:
-        hold = self.row.hold
-        if hold is None or role != self.row.roles[-1]:
+    def _waits_for_user(self, role: Role) -> bool:
+        """Whether the operator leaves this role to the user, as with a supervised primary."""
+        hold = self._default_rules.hold
+        if hold is None or role != self._default_rules.roles[-1]:
             return False
         return self._setting(hold.path, "") == hold.value
 
-    # The pass
+    # The steps of a sync
 
     def sync(self) -> None:
         world = self.world
         item = self.item
         for pod in item.pods:
-            if self._stateful_set(self._controller_of(pod)) is None:
+            if self._stateful_set_controller(self._direct_owner_of(pod)) is None:
                 self._recreate(pod)
         if not world.changes or self.owner not in world.watched:
-            return  # only the workload under test is rolled out
-        if not self._versions or self._versions[-1] is not item:
+            return  # only a workload under test is rolled out, and only after a change
+
+        is_new_version = not self._versions or self._versions[-1] is not item
+        if is_new_version:
+            # From now on, the operator's StatefulSets count as parts of this workload.
             world.store.adopt(item, stateful_sets=True)
             world.watched.update(world.store.replica_sets_of(self.owner))
-            self._plan()
-            if self._unknown:
-                world.not_checked[str(self.owner)] = self._unknown
-            elif not self._pause:
+            self._plan_rollout()
+            if self._why_not_simulated:
+                world.not_checked[str(self.owner)] = self._why_not_simulated
+            elif not self._pause_reason:
                 self._delete_surplus()
-        if self._pause or self._unknown:
+        if self._pause_reason or self._why_not_simulated:
             return
         self._write_stateful_sets()
         if item.deletes_pods:
             self._resize_in_place()
             for live in list(next_deletions(self._slots(), self._rules)):
-                world.delete(live.key, why=f"{self.row.operator} replaces it")
+                world.delete(live.key, why=f"{self._rules.operator} replaces it")
 
     def _delete_surplus(self) -> None:
         """Delete the pods that the workload no longer has. A StatefulSet removes its own."""
         for name in sorted(self._made_from.keys() - {pod.name for pod in self.item.pods}):
-            live = self._live(name)
-            if live is not None and not live.terminating and not self._stateful_set(live.owner):
-                self.world.delete(live.key, why=f"{self.row.operator} scales down")
+            live = self._pod_named(name)
+            if live is None or live.terminating or self._stateful_set_controller(live.owner):
+                continue
+            self.world.delete(live.key, why=f"{self._rules.operator} scales down")
 
-    def _controller_of(self, pod: NamedPod) -> Owner:
+    def _direct_owner_of(self, pod: NamedPod) -> Owner:
+        """Return the pod's controller: a StatefulSet, a StrimziPodSet or the resource itself."""
         reference = pod.controller
         kind = kind_name(reference.api_version, reference.kind)
         return Owner(kind, self.owner.namespace, reference.name)
 
-    def _live(self, name: str) -> LivePod | None:
+    def _pod_named(self, name: str) -> LivePod | None:
         return self.world.store.pods.get(f"{self.owner.namespace}/{name}")
 
-    def _stateful_set(self, owner: Owner | None) -> StatefulSetController | None:
-        """Return the controller of `owner` if that is a StatefulSet of the snapshot."""
+    def _stateful_set_controller(self, owner: Owner | None) -> StatefulSetController | None:
+        """Return the controller of a pod's owner if that is a stored StatefulSet; else None."""
         world = self.world
         if owner is None or owner == self.owner or owner not in world.store.workloads:
             return None
@@ -369,33 +311,43 @@ class OrderedController(Controller[NamedPods]):
         return cast("StatefulSetController", world.controllers[owner])
 
     def _write_stateful_sets(self) -> None:
-        """Give each StatefulSet its template, and as much of its size as the budget allows."""
+        """Give each StatefulSet its new template, and move it towards its new size."""
         world = self.world
         item = self.item
-        templates = {self._controller_of(pod): pod.template for pod in item.pods}
-        sizes = Counter(map(self._controller_of, item.pods))
-        sets = [each for each in map(self._stateful_set, sorted(sizes)) if each is not None]
-        surge = self._setting(self.row.max_surge_path, -1)
-        more = creates_allowed(surge, sum(each.item.replicas for each in sets), len(item.pods))
-        ready = sum(live.ready and live.active for live in world.store.pods_of_workload(self.owner))
+        templates = {self._direct_owner_of(pod): pod.template for pod in item.pods}
+        sizes = Counter(map(self._direct_owner_of, item.pods))
+        controllers = list(filter(None, map(self._stateful_set_controller, sorted(sizes))))
+
+        # An operator with a change budget (ECK) limits how many pods it adds and removes at once.
+        max_surge = self._setting(self._rules.max_surge_path, -1)
+        replicas = sum(controller.item.replicas for controller in controllers)
+        may_add = creates_allowed(max_surge, replicas, len(item.pods))
+        ready = _count_ready(world.store.pods_of_workload(self.owner))
         spare = ready - len(item.pods) + self._rules.max_unavailable
-        fewer = max(spare, 0) if self.row.max_surge_path else MAX_SET_SIZE
-        for each in sorted(sets, key=lambda each: sizes[each.owner] < each.item.replicas):
-            step = min(max(sizes[each.owner] - each.item.replicas, -fewer), more)
-            more = more - max(step, 0)
-            fewer = fewer + min(step, 0)
-            written = each.item.with_template(templates[each.owner])
-            world.set_workload(written.with_replicas(written.replicas + step) if step else written)
-            if each.owner in world.dirty or each.revisions is None:
-                each.sync()  # only then can it tell which of its pods are outdated
+        may_remove = max(spare, 0) if self._rules.max_surge_path else MAX_SET_SIZE
+
+        def shrinks(controller: StatefulSetController) -> bool:
+            return sizes[controller.owner] < controller.item.replicas
+
+        for controller in sorted(controllers, key=shrinks):  # those that shrink come last
+            wanted_change = sizes[controller.owner] - controller.item.replicas
+            change = min(max(wanted_change, -may_remove), may_add)
+            stateful_set = controller.item.with_template(templates[controller.owner])
+            if change:
+                stateful_set = stateful_set.with_replicas(stateful_set.replicas + change)
+            may_add -= max(change, 0)
+            may_remove -= max(-change, 0)
+            world.set_workload(stateful_set)
+            if controller.owner in world.dirty or controller.revisions is None:
+                controller.sync()  # only then can it tell which of its pods are outdated
 
     def _recreate(self, pod: NamedPod) -> None:
         """Create the pod again if it has ended or is gone."""
         world = self.world
-        live = self._live(pod.name)
+        live = self._pod_named(pod.name)
         if live is not None and live.terminal and not live.terminating:
             world.delete(live.key, why="it has ended")
-        if self._live(pod.name) is not None:
+        if self._pod_named(pod.name) is not None:
             return
         metadata = replace(
             pod.template.metadata,
@@ -405,149 +357,175 @@ class OrderedController(Controller[NamedPods]):
             creation_timestamp=world.timestamp(),
         )
         new = Pod(metadata=metadata, spec=pod.template.spec, status=PodStatus(phase="Pending"))
-        if world.create(world.admission.admit_pod(new), self._controller_of(pod)):
+        if world.create(world.admission.admit_pod(new), self._direct_owner_of(pod)):
             self._made_from[pod.name] = pod.template
 
     def _resize_in_place(self) -> None:
         """Give running pods their new resources, if the resource allows it and nodes have room."""
         world = self.world
         annotations = self.resource.metadata.annotations if self.resource else {}
-        if annotations.get(self.row.in_place_annotation) != "true":
+        if annotations.get(self._rules.in_place_annotation) != "true":
             return
-        for pod in filter(partial(_only_resources_differ, self._made_from), self.item.pods):
-            live = self._live(pod.name)
+        for pod in self.item.pods:
+            if not _only_resources_differ(self._made_from, pod):
+                continue
+            live = self._pod_named(pod.name)
             node = world.cache.node(live.node) if live and live.active else None
             if live is None or node is None or not live.ready:
                 continue
             status = replace(live.pod.status, container_statuses=())  # they hold the old amounts
             spec = _with_resources_of(live.pod.spec, pod.template.spec)
             resized = replace(live.pod, spec=spec, status=status)
-            if _quality_of_service(spec) == _quality_of_service(live.pod.spec) and all(
-                node.requested.get(name, 0) - live.view.requests.get(name, 0) + need
-                <= node.allocatable.get(name, 0)
-                for name, need in world.views.of(resized).requests.items()
-            ):
-                world.wake(world.update_pod(live, resized))
+            if _quality_of_service(spec) != _quality_of_service(live.pod.spec):
+                continue
+            if _has_room_to_resize(node, live.view, world.views.of(resized)):
+                world.wake(world.update_pod(live, resized))  # a smaller pod frees room for others
                 self._made_from[pod.name] = pod.template
-                self._resized += 1
+                self._resized_count += 1
 
     def _slots(self) -> list[Slot]:
+        """Return the pods in the order of replacement, each with whether it is due to go."""
         pods = self.world.store.pods_of_workload(self.owner)
         updated = {live.pod.name for live in self.updated_pods(pods)}
-        named = {pod.name: pod for pod in self.item.pods}
+        wanted = {pod.name: pod for pod in self.item.pods}
+        if self._health_may_recover and _count_ready(pods) >= len(wanted):
+            self._health_has_recovered = True
+        # Bad health is assumed to pass at once, unless the simulation is told to keep waiting.
+        health_stays_bad = self.world.keeps_waiting and not self._health_has_recovered
+        blocked = self._blocked_by_health if health_stays_bad else ()
+        others_are_outdated = bool(wanted.keys() - self._deferred - updated)
+        deferred = self._deferred if others_are_outdated else ()
+
         slots = []
-        if self._may_recover and sum(live.ready and live.active for live in pods) >= len(named):
-            self._recovered = True
-        kept = self._kept if self.world.keeps_waiting and not self._recovered else ()
-        deferred = self._deferred if named.keys() - self._deferred - updated else ()
         for name, role in self._order:
-            live, pod = self._live(name), named[name]
-            controller = self._stateful_set(self._controller_of(pod))
-            stays = (controller is not None and controller.item.replaces_pods) or (
-                self._holds(role) and live is not None and bool(live.node)
+            live = self._pod_named(name)
+            pod = wanted[name]
+            controller = self._stateful_set_controller(self._direct_owner_of(pod))
+            is_left_to_stateful_set = controller is not None and controller.item.replaces_pods
+            stays = (
+                is_left_to_stateful_set
+                or (self._waits_for_user(role) and live is not None and bool(live.node))
+                or name in deferred
+                or (name in blocked and live is not None and live.ready)
             )
-            stays = stays or name in deferred or (name in kept and live is not None and live.ready)
             tiers = frozenset(pod.labels.items() & self._rules.tiers)
-            slots.append(Slot(role, live, name not in updated and not stays, tiers))
+            slots.append(Slot(role, live, outdated=name not in updated and not stays, tiers=tiers))
         return slots
 
-    # What reports ask
+    # Facts for the report
 
     def updated_pods(self, pods: Sequence[LivePod]) -> Sequence[LivePod]:
-        wanted = {pod.name: pod.template for pod in self.item.pods}
+        templates = {pod.name: pod.template for pod in self.item.pods}
 
         def is_updated(live: LivePod) -> bool:
-            if not self._pause and (stateful_set := self._stateful_set(live.owner)):
-                return bool(stateful_set.updated_pods([live]))
-            return self._is_made_from(live, wanted.get(live.pod.name))
+            # A paused operator has not given its StatefulSets the new template.
+            if not self._pause_reason and (controller := self._stateful_set_controller(live.owner)):
+                return bool(controller.updated_pods([live]))
+            return self._is_made_from(live, templates.get(live.pod.name))
 
         return [live for live in pods if is_updated(live)]
 
     def _is_made_from(self, live: LivePod, template: PodTemplate | None) -> bool:
-        source = self._made_from.get(live.pod.name)
-        if source == template or source is None or template is None:
-            return source == template
-        return self.row.ignores_priority and _without_priority(source) == _without_priority(
-            template
-        )
+        """Whether the pod has this template, apart from changes that the operator ignores."""
+        actual = self._made_from.get(live.pod.name)
+        if actual == template:
+            return True
+        if actual is None or template is None or not self._rules.ignores_priority:
+            return False
+        return _without_priority(actual) == _without_priority(template)
 
     def has_template(self, live: LivePod, template: PodTemplate) -> bool:
-        version = next((each for each in self._versions if each.template == template), self.item)
+        # `template` is the main template of a version, in which each pod has a template of its own.
+        version = next((v for v in self._versions if v.template == template), self.item)
         pod_template = next(
             (pod.template for pod in version.pods if pod.name == live.pod.name), template
         )
-        stateful_set = self._stateful_set(live.owner)
-        if stateful_set is not None:
-            return stateful_set.has_template(live, pod_template)
+        controller = self._stateful_set_controller(live.owner)
+        if controller is not None:
+            return controller.has_template(live, pod_template)
         return self._is_made_from(live, pod_template)
 
     def unchanged_pods(self) -> int:
-        same = sum(self._first.get(pod.name) == pod.template for pod in self.item.pods)
-        return same if same < min(len(self.item.pods), len(self._first)) else 0
+        originals = self._original_templates
+        unchanged = sum(originals.get(pod.name) == pod.template for pod in self.item.pods)
+        # If no template differs, as in a pure change of size, no pod is singled out as unchanged.
+        return unchanged if unchanged < min(len(self.item.pods), len(originals)) else 0
 
     def held_by(self, old: Sequence[LivePod], *, healthy: bool) -> str:
-        if self._pause or not healthy:
-            return self._pause
-        row = self.row
-        roles = dict(self._order)
+        if self._pause_reason or not healthy:
+            return self._pause_reason
         for owner in sorted({live.owner for live in old if live.owner is not None}):
-            controller = self._stateful_set(owner)
+            controller = self._stateful_set_controller(owner)
             if controller is not None and controller.item.replaces_pods:
-                return controller.held_by(
-                    [live for live in old if live.owner == owner], healthy=True
-                )
-        if row.hold is not None and all(self._holds(roles[live.pod.name]) for live in old):
-            return f"{row.hold.path} is {row.hold.value}, so the {row.roles[-1].name} waits for you"
-        return "" if self._rules.max_unavailable else f"{row.max_unavailable_path} is 0"
+                old_pods_of_set = [live for live in old if live.owner == owner]
+                return controller.held_by(old_pods_of_set, healthy=True)
+        hold = self._default_rules.hold
+        roles = dict(self._order)
+        if hold is not None and all(self._waits_for_user(roles[live.pod.name]) for live in old):
+            last_role = self._default_rules.roles[-1]
+            return f"{hold.path} is {hold.value}, so the {last_role.name} waits for you"
+        return "" if self._rules.max_unavailable else f"{self._rules.max_unavailable_path} is 0"
 
     def outside_wait(self) -> OutsideWait | None:
-        if not self._kept or self._pause:
+        if not self._blocked_by_health or self._pause_reason:
             return None
+        rules = self._default_rules
         return OutsideWait(
-            f"{self.row.operator} restarts no Ready pod while the health is {self._health}",
-            f"the cluster is {self.row.good_health}",
-            f"Wait until {self.owner} is {self.row.good_health}, or find out why it is not",
+            cause=f"{rules.operator} restarts no Ready pod while the health is {self._health}",
+            until=f"the cluster is {rules.good_health}",
+            advice=f"Wait until {self.owner} is {rules.good_health}, or find out why it is not",
         )
 
     def method(self) -> str:
-        row = self._rules
+        rules = self._rules
         item = self.item
         if not item.deletes_pods:
-            return f"{row.operator} leaves the update to the StatefulSet controller"
-        if self._resized:
-            return f"{row.operator} resizes {format_count(self._resized, 'pod')} in place"
-        if row.quorum and len(row.roles) == 1:
-            few = f"fewer than {row.quorum} {self.row.roles[-1].name}s"
-            return f"for a new version with {few}, {row.operator} waits for no pod to be Ready"
-        deleted = {e.pod.key for e in self.world.events if e.code == "deleted"}
-        counts = Counter(r.name for n, r in self._order if f"{item.namespace}/{n}" in deleted)
-        if self.row is UNLISTED or counts.total() <= 1:
+            return f"{rules.operator} leaves the update to the StatefulSet controller"
+        if self._resized_count:
+            return f"{rules.operator} resizes {format_count(self._resized_count, 'pod')} in place"
+        if rules.quorum and len(rules.roles) == 1:  # `_plan_rollout` has found no quorum
+            last_role = self._default_rules.roles[-1]
+            return (
+                f"for a new version with fewer than {rules.quorum} {last_role.name}s, "
+                f"{rules.operator} waits for no pod to be Ready"
+            )
+
+        deleted = {event.pod.key for event in self.world.events if event.code == "deleted"}
+        replaced_by_role = Counter(
+            role.name for name, role in self._order if f"{item.namespace}/{name}" in deleted
+        )
+        if self._default_rules is UNLISTED or replaced_by_role.total() <= 1:
             return ""
-        pace = "one pod" if row.max_unavailable <= 1 else f"up to {row.max_unavailable} pods"
-        last, count = list(counts.items())[-1]
-        order = f", the {inflect(count, last, f'{last}s')} last" if len(counts) > 1 else ""
-        return f"{row.operator} replaces {pace} at a time{order}"
+        pace = "one pod" if rules.max_unavailable <= 1 else f"up to {rules.max_unavailable} pods"
+        text = f"{rules.operator} replaces {pace} at a time"
+        if len(replaced_by_role) > 1:
+            role_name, count = list(replaced_by_role.items())[-1]
+            text += f", the {inflect(count, role_name, f'{role_name}s')} last"
+        return text
 
     def stated_assumptions(self) -> Iterator[str]:
-        row = self.row
+        rules = self._default_rules
         item = self.item
         if not item.deletes_pods:
             return
-        if row is UNLISTED:
+        if rules is UNLISTED:
             yield (
                 "its operator, which kschedx does not know, "
                 "replaces one pod at a time while the others are Ready"
             )
             return
-        if self._kept and not self.world.keeps_waiting:
+        if self._blocked_by_health and not self.world.keeps_waiting:
             yield f"the application recovers from {self._health} health"
-        yield f"{row.assumption} after the recovery" if self.outside_wait() else row.assumption
-        resizes = any(_only_resources_differ(self._first, pod) for pod in item.pods)
-        paths = (row.max_unavailable_path, row.hold and row.hold.path)
+        yield f"{rules.assumption} after the recovery" if self.outside_wait() else rules.assumption
+
+        # Without the custom resource, its settings are assumed to have their defaults.
+        paths = (rules.max_unavailable_path, rules.hold.path if rules.hold else "")
         defaults = [f"the default {path.rpartition('.')[2]}" for path in paths if path]
-        defaults += ["no resizing in place"] if row.in_place_annotation and resizes else []
+        is_resize = any(_only_resources_differ(self._original_templates, pod) for pod in item.pods)
+        if rules.in_place_annotation and is_resize:
+            defaults.append("no resizing in place")
         if defaults and self.resource is None:
-            yield (f"{item.kind} {item.name}, which was not read, has {join_names(defaults)}")
+            yield f"{item.kind} {item.name}, which was not read, has {join_names(defaults)}"
 
     def risk_when_stuck(self) -> str:
-        return self.row.risk_when_stuck
+        return self._default_rules.risk_when_stuck

@@ -1,4 +1,9 @@
-"""The volume controllers, which bind claims and create the claims of ephemeral volumes.
+"""Simulates the volume controllers, which bind, create and delete PersistentVolumeClaims.
+
+When a simulated change adds a StatefulSet pod, its new claim needs a volume: an existing one that
+matches, or one that is invented as the provisioner would create it. The volume then limits where
+the pod and its successors can run. A `Snapshot` holds the objects of the simulated cluster at one
+moment. These functions do not change it; they return the objects that the caller should store.
 
 Upstream: pkg/controller/volume/persistentvolume/pv_controller.go syncUnboundClaim,
 pkg/controller/volume/ephemeral/controller.go; plugins/volumebinding/binder.go BindPodVolumes
@@ -49,7 +54,8 @@ from kschedx.model.ecosystem.storage_drivers import MIGRATED
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.simulate.store import ObjectStore
 
-_PROVISIONED: Final = "provisioned-"
+_PROVISIONED_PREFIX: Final = "provisioned-"
+"""The start of the name of each volume that a simulation provisions."""
 
 
 def bind_immediate_claims(
@@ -64,8 +70,11 @@ def bind_immediate_claims(
     taken: set[str] = set()
     for claim in claims:
         volume = _immediate_volume(claim, snapshot, release, taken)
-        changed += [claim] if volume is None else bound_to_each_other(claim, volume)
-        taken |= {volume.name} if volume is not None else set()
+        if volume is None:
+            changed.append(claim)
+        else:
+            changed += bound_to_each_other(claim, volume)
+            taken.add(volume.name)
     return changed
 
 
@@ -76,18 +85,22 @@ def _immediate_volume(
 
     Volumes in `taken` are not used. Returns None if the claim has to wait.
     """
-    if snapshot.assumed_nodes:  # such a cluster has a volume for every claim
+    # The cluster that `check --no-cluster` invents has a volume for every claim.
+    if snapshot.assumed_nodes:
         return _provision_volume(claim, snapshot)
-    name = storage_class_name(claim)
-    storage_class = snapshot.get(StorageClass, name) if name else None
-    if claim.spec.volume_name:  # whatever the binding mode is
-        others = snapshot.all(PersistentVolume).keys() - {claim.spec.volume_name}
-        return _existing_volume(claim, snapshot, release, taken | others)
+    class_name = storage_class_name(claim)
+    storage_class = snapshot.get(StorageClass, class_name) if class_name else None
+    # A claim that names its volume gets that one or none, whatever the binding mode is.
+    if claim.spec.volume_name:
+        other_volumes = snapshot.all(PersistentVolume).keys() - {claim.spec.volume_name}
+        return _existing_volume(claim, snapshot, release, taken | other_volumes)
     if storage_class is not None and storage_class.volume_binding_mode == WAIT_FOR_FIRST_CONSUMER:
         return None
     volume = _existing_volume(claim, snapshot, release, taken)
     provisioner = storage_class.provisioner if storage_class is not None else ""
-    if volume is None and provisioner not in ("", NO_PROVISIONER) and not claim.spec.selector:
+    # Provisioners do not create a volume for a claim with a selector.
+    can_provision = provisioner not in ("", NO_PROVISIONER) and not claim.spec.selector
+    if volume is None and can_provision:
         return _provision_volume(claim, snapshot)
     return volume
 
@@ -127,7 +140,7 @@ def _existing_volume(
     try:
         matches = MatchFinder(volumes.values(), release.minor).matches(claim)
     except SelectorError:
-        return None
+        return None  # an invalid selector matches no volume
     match = (
         matches.volume_for_any_node(taken)
         if labels is None
@@ -139,27 +152,32 @@ def _existing_volume(
 def _provision_volume(
     claim: PersistentVolumeClaim, snapshot: Snapshot, zone: str | None = None
 ) -> PersistentVolume:
-    """Return a new volume for the claim, as the provisioner of its class would create it."""
-    name = f"{_PROVISIONED}{claim.namespace}-{claim.name}"
+    """Return a new volume for the claim, as the provisioner of its class would create it.
+
+    If `zone` is given, only the nodes in that zone can use the volume.
+    """
+    name = f"{_PROVISIONED_PREFIX}{claim.namespace}-{claim.name}"
     storage_class = snapshot.get(StorageClass, storage_class_name(claim))
     provisioner = storage_class.provisioner if storage_class is not None else ""
+    # An in-tree provisioner, such as kubernetes.io/aws-ebs, stands for its CSI driver. Any other
+    # provisioner is taken to be a CSI driver, and the volume is annotated if that is a guess.
     driver = MIGRATED.get(provisioner, provisioner)
-    is_known = provisioner in MIGRATED or driver in _csi_drivers(snapshot)
-    may_attach = is_known or driver not in ("", NO_PROVISIONER)
+    is_known_driver = provisioner in MIGRATED or driver in _csi_drivers(snapshot)
+    may_be_csi = is_known_driver or driver not in ("", NO_PROVISIONER)
     affinity = None
     if zone is not None:
-        match = NodeSelectorRequirement(ZONE, "In", (zone,))
-        required = NodeSelector((NodeSelectorTerm(match_expressions=(match,)),))
+        in_zone = NodeSelectorRequirement(ZONE, "In", (zone,))
+        required = NodeSelector((NodeSelectorTerm(match_expressions=(in_zone,)),))
         affinity = VolumeNodeAffinity(required)
     return PersistentVolume(
-        metadata=ObjectMeta(name=name, annotations={} if is_known else {UNKNOWN_DRIVER: ""}),
+        metadata=ObjectMeta(name=name, annotations={} if is_known_driver else {UNKNOWN_DRIVER: ""}),
         spec=PersistentVolumeSpec(
             capacity=claim.spec.resources.requests,
             access_modes=claim.spec.access_modes,
             storage_class_name=storage_class_name(claim),
             volume_mode=claim.spec.volume_mode,
             node_affinity=affinity,
-            csi=PersistentCSI(driver, name) if may_attach else None,
+            csi=PersistentCSI(driver, name) if may_be_csi else None,
         ),
     )
 
@@ -176,20 +194,26 @@ def _csi_drivers(snapshot: Snapshot) -> Iterator[str]:
 
 
 def provisioners_of(pod: Pod, snapshot: Snapshot) -> Iterator[str]:
-    """Yield the provisioners of the pod's volumes that exist only in the simulation."""
-    for name in filter(None, (claim_name(pod, volume) for volume in pod.spec.volumes)):
+    """Yield the provisioner of each of the pod's volumes that the simulation has provisioned."""
+    for volume in pod.spec.volumes:
+        name = claim_name(pod, volume)
+        if not name:
+            continue
         claim = snapshot.get(PersistentVolumeClaim, f"{pod.namespace}/{name}")
-        is_new = claim and claim.spec.volume_name == f"{_PROVISIONED}{pod.namespace}-{name}"
         if (
-            claim
-            and is_new
-            and (storage_class := snapshot.get(StorageClass, storage_class_name(claim)))
+            claim is None
+            or claim.spec.volume_name != f"{_PROVISIONED_PREFIX}{pod.namespace}-{name}"
         ):
+            continue
+        if storage_class := snapshot.get(StorageClass, storage_class_name(claim)):
             yield storage_class.provisioner
 
 
 def allowed_ephemeral_claims(pod: Pod, snapshot: Snapshot) -> list[PersistentVolumeClaim]:
-    """Return the missing claims of a pod's ephemeral volumes, up to one that a quota refuses."""
+    """Return the claims that can be created now for a pod's ephemeral volumes.
+
+    These are the missing claims, but only those before the first one that a quota refuses.
+    """
     existing = snapshot.all(PersistentVolumeClaim)
     missing = [claim for claim in ephemeral_claims(pod) if key_of(claim) not in existing]
     if refusal := next(new_claim_refusals(missing, snapshot), None):

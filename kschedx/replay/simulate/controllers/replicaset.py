@@ -1,4 +1,8 @@
-"""The controllers of ReplicaSets and ReplicationControllers, which run identical pods.
+"""Simulates the controllers of ReplicaSets and ReplicationControllers, which run identical pods.
+
+They create missing pods and delete surplus ones in the `World`, the state of one simulation. Most
+of this file decides which pods a scale-down deletes. That matters in a full cluster, where the
+freed node decides whether the next pod of a rollout fits.
 
 Upstream: pkg/controller/replicaset/replica_set.go, controller_utils.go ActivePodsWithRanks;
 pkg/controller/replication/replication_controller.go (v1.35.4).
@@ -38,6 +42,7 @@ class ReplicaController(Controller[W]):
 
     @property
     def template(self) -> PodTemplate | None:
+        """The template for new pods; None if there is none, so that no pod can be created."""
         return self.item.template
 
     def sync(self) -> None:
@@ -66,25 +71,30 @@ class ReplicaSetController(ReplicaController[ReplicaSet]):
 
 def replica_sets_by_age(world: World, owner: Owner) -> list[ReplicaSet]:
     """Return the ReplicaSets of a workload, the oldest first."""
-    items = (world.store.workloads[each] for each in world.store.replica_sets_of(owner))
+    items = (world.store.workloads[child] for child in world.store.replica_sets_of(owner))
     replica_sets = [item for item in items if isinstance(item, ReplicaSet)]
-    return sorted(replica_sets, key=lambda r: (r.metadata.creation_timestamp or "", r.name))
+    return sorted(
+        replica_sets, key=lambda item: (item.metadata.creation_timestamp or "", item.name)
+    )
 
 
 def create_replica_set(
-    world: World, item: Rollable, template: PodTemplate, size: int, notes: StringMap
+    world: World, item: Rollable, template: PodTemplate, size: int, set_annotations: StringMap
 ) -> None:
-    """Create a ReplicaSet for a workload, with the annotations `notes`, unless a quota forbids it.
+    """Create a ReplicaSet with `size` replicas for a workload, unless a quota forbids it.
 
     The template must already have the workload's revision label.
     """
     quotas = world.snapshot.in_namespace(ResourceQuota, item.namespace).values()
-    sets = (
-        world.initial.snapshot.in_namespace(ReplicaSet, item.namespace).values() if quotas else ()
-    )
-    existing = world.store.replica_set_counts[item.namespace]
-    read = sum(not each.metadata.uid.startswith(SIMULATED_UID_PREFIX) for each in sets)
-    refusal = replica_set_refusal(item.namespace, existing, quotas, read)
+    # A quota may report more ReplicaSets than were read from the cluster. Those count too.
+    read_count = 0
+    if quotas:
+        initial_sets = world.initial.snapshot.in_namespace(ReplicaSet, item.namespace).values()
+        read_count = sum(
+            not rs.metadata.uid.startswith(SIMULATED_UID_PREFIX) for rs in initial_sets
+        )
+    existing_count = world.store.replica_set_counts[item.namespace]
+    refusal = replica_set_refusal(item.namespace, existing_count, quotas, read_count)
     if refusal is not None:
         world.blocked.record_refusal(Owner.of(item), refusal)
         return
@@ -94,7 +104,7 @@ def create_replica_set(
         namespace=item.namespace,
         uid=f"{SIMULATED_UID_PREFIX}{name}",
         labels=template.metadata.labels,
-        annotations=notes,
+        annotations=set_annotations,
         owner_references=(reference_to(item),),
         creation_timestamp=world.timestamp(),
     )
@@ -105,57 +115,69 @@ def create_replica_set(
 def choose_pods_to_delete(
     world: World, item: Object, active: Sequence[LivePod], count: int
 ) -> list[LivePod]:
-    """Choose `count` of the active pods to delete, in the order of deletion.
+    """Choose `count` of the active pods of the workload `item` to delete, in the order of deletion.
 
     Upstream: ActivePodsWithRanks.Less.
     """
-    this_set = Owner.of(item)
+    # The pods of all ReplicaSets of a Deployment count towards how crowded a node is.
     parent = owner_of(item.metadata)
-    related = (this_set,) if parent is None else world.store.replica_sets_of(parent) or (this_set,)
-    ranks = Counter([live.node for owner in related for live in world.store.active_pods_of(owner)])
-    phases = {"Pending": 0, "Unknown": 1, "Running": 2}
+    siblings = world.store.replica_sets_of(parent) if parent is not None else ()
+    related = siblings or (Owner.of(item),)
+    pods_per_node = Counter(
+        [live.node for owner in related for live in world.store.active_pods_of(owner)]
+    )
+    phase_ranks = {"Pending": 0, "Unknown": 1, "Running": 2}
 
-    def order(live: LivePod) -> tuple[float, ...]:
+    def rank_of(live: LivePod) -> tuple[float, ...]:
+        """Return the pod's sort key. The pod with the lowest key is deleted first."""
         return (
             bool(live.node),
-            phases.get(live.pod.status.phase or "Running", 2),
+            phase_ranks.get(live.pod.status.phase or "Running", 2),
             live.ready,
             live.deletion_cost,
-            -ranks.get(live.node, 0),
+            -pods_per_node.get(live.node, 0),
             _age_bucket(world, live.ready_since),
             -live.restarts,
             _age_bucket(world, live.created),
         )
 
-    equals: dict[tuple[float, ...], list[LivePod]] = {}
+    pods_by_rank: dict[tuple[float, ...], list[LivePod]] = {}
     for live in sorted(active, key=lambda live: live.key):
-        equals.setdefault(order(live), []).append(live)
+        pods_by_rank.setdefault(rank_of(live), []).append(live)
     chosen: list[LivePod] = []
-    for _, group in sorted(equals.items()):
-        left = count - len(chosen)
-        chosen += group if left >= len(group) else _choose_among_equals(world, item, group, left)
+    for _, equals in sorted(pods_by_rank.items()):
+        still_needed = count - len(chosen)
+        if still_needed >= len(equals):
+            chosen += equals
+        else:
+            chosen += _choose_among_equals(world, item, equals, still_needed)
     return chosen
 
 
 def _choose_among_equals(
-    world: World, item: Object, equals: list[LivePod], many: int
+    world: World, item: Object, equals: list[LivePod], count: int
 ) -> list[LivePod]:
-    """Choose `many` pods to delete from `equals`, which the controller ranks equally.
+    """Choose `count` pods to delete from `equals`, which the controller ranks equally.
 
     The pod with the lower uid is normally deleted first. Any order is possible for pods of exactly
     the same age. The same holds for pods that the simulation has created, because their uids are
     invented.
     """
     chosen: list[LivePod] = []
+    # The simulation starts at second 0, so pods from the real cluster were created by then.
     with_real_uid = [live for live in equals if live.created <= 0 and live.pod.metadata.uid]
     with_real_uid.sort(key=lambda live: live.pod.metadata.uid)
     without_real_uid = [live for live in equals if live.created > 0 or not live.pod.metadata.uid]
     deletion_order = DeletionOrder(world, _replacement_pod(world, item))
-    while len(chosen) < many:
-        same = takewhile(lambda live: _ages(live) == _ages(with_real_uid[0]), with_real_uid)
-        candidates = sorted((*same, *without_real_uid), key=lambda live: live.key)
+    while len(chosen) < count:
+        # The pod with the lowest uid, and the next ones as long as they have exactly its age.
+        lowest_uids = takewhile(lambda live: _ages(live) == _ages(with_real_uid[0]), with_real_uid)
+        candidates = sorted((*lowest_uids, *without_real_uid), key=lambda live: live.key)
         live = deletion_order.choose_next(candidates)
-        (without_real_uid if live in without_real_uid else with_real_uid).remove(live)
+        if live in without_real_uid:
+            without_real_uid.remove(live)
+        else:
+            with_real_uid.remove(live)
         chosen.append(live)
     return chosen
 
@@ -174,7 +196,7 @@ def _replacement_pod(world: World, item: Object) -> PodView | None:
     if parent is None or not parent.uses_replica_sets or not isinstance(item, ReplicaSet):
         return None
     if without_hash(item.spec.template) == parent.template:
-        return None
+        return None  # this is the newest ReplicaSet
     return world.cluster.view(world.admission.next_pod_of(parent))
 
 
@@ -186,6 +208,7 @@ def _age_bucket(world: World, since: Seconds | None) -> int:
     if since is None:
         return 0
     age = world.now - since
+    # Kubernetes takes the logarithm of the age in nanoseconds.
     return int(math.log2(age * 10**9)) if age > 0 else -1
 
 

@@ -1,4 +1,8 @@
-"""The revisions of a pod template, for controllers that label each pod with its revision.
+"""Tracks the revisions of a pod template, for controllers that label each pod with its revision.
+
+A simulated StatefulSet, DaemonSet or CloneSet tells its old pods from its new ones by the label
+`controller-revision-hash`. The known revisions come from the ControllerRevisions that were read
+from the cluster, and a simulated change of the template adds another.
 
 Upstream: pkg/controller/history/controller_history.go (v1.35.4).
 Differences: old revisions are never removed.
@@ -25,18 +29,22 @@ class Revisions(Record):
     """A StatefulSet's or DaemonSet's revisions, by name."""
 
     current: str
+    """The revision that the pods had before the rollout that is under way; else `update`."""
     update: str
+    """The newest revision, to which a rollout updates the pods."""
     templates: dict[str, PodTemplate] = field(default_factory=dict)
+    """The pod template of each revision whose template is known."""
 
     def with_template(self, name: str, template: PodTemplate) -> Self:
         """Return a copy in which `template` is the update revision, the one that new pods get.
 
         A revision that already has this template is reused. Otherwise one called `name` is added.
         """
-        same = [revision for revision, other in self.templates.items() if other == template]
-        if same:
-            # Templates can differ in fields that were not read: then this is no change.
-            return self if self.update in same else replace(self, update=same[0])
+        matching = [revision for revision, other in self.templates.items() if other == template]
+        if matching:
+            # Several revisions can look equal, if they differ only in fields that were not read.
+            # If the update revision is among them, the template has not changed.
+            return self if self.update in matching else replace(self, update=matching[0])
         return replace(self, update=name, templates={**self.templates, name: template})
 
     def with_update_completed(self) -> Self:
@@ -53,6 +61,7 @@ class RevisionController(Controller[R]):
         """The workload's revisions; None before the first sync."""
 
     def history(self) -> list[ControllerRevision]:
+        """Return the ControllerRevisions that the workload owns."""
         stored = self.world.snapshot.in_namespace(ControllerRevision, self.owner.namespace).values()
         return [revision for revision in stored if owner_of(revision.metadata) == self.owner]
 
@@ -65,7 +74,9 @@ class RevisionController(Controller[R]):
         }
         current, update = item.revision_names
         labels = sorted({live.revision for live in self.world.store.pods_of(self.owner)} - {""})
-        update = update or (labels[-1] if labels else f"{item.name}-{template_hash(item.template)}")
+        if not update:
+            # The workload's status names no revision. Take one from its pods, or else invent one.
+            update = labels[-1] if labels else f"{item.name}-{template_hash(item.template)}"
         templates[update] = item.template
         return Revisions(current or update, update, templates)
 
@@ -75,14 +86,19 @@ class RevisionController(Controller[R]):
         If no revision has this template yet, one is created under `name`.
         """
         item = self.item
-        before = self.revisions or self.initial_revisions(
-            self.world.snapshot.get(type(item), key_of(item)) or item
-        )
-        self.revisions = before.with_template(name, item.template)
+        revisions = self.revisions
+        if revisions is None:
+            # `item` may be changed already. The snapshot still has the workload as it was read.
+            original = self.world.snapshot.get(type(item), key_of(item)) or item
+            revisions = self.initial_revisions(original)
+        self.revisions = revisions.with_template(name, item.template)
         return self.revisions
 
     def revision_of(self, live: LivePod) -> str:
-        return live.revision or (self.revisions.current if self.revisions is not None else "")
+        """Return the pod's revision. A pod without the label counts as the current revision."""
+        if live.revision or self.revisions is None:
+            return live.revision
+        return self.revisions.current
 
     def updated_pods(self, pods: Sequence[LivePod]) -> Sequence[LivePod]:
         revisions = self.revisions

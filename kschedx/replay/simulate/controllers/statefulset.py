@@ -1,4 +1,9 @@
-"""The StatefulSet controller, which creates, updates and deletes pods by ordinal.
+"""Simulates the StatefulSet controller, which creates, updates and deletes pods by ordinal.
+
+It helps to predict whether a rollout or a drain gets stuck, for example because the replacement of
+`db-2` finds no node. Each sync is one `StatefulSetSync`, which acts on the `World`, the state of
+the simulation. A pod's *index* is its ordinal minus `spec.ordinals.start`. As in Kubernetes, a pod
+is *condemned* if its ordinal is outside the range that the StatefulSet wants.
 
 Upstream: pkg/controller/statefulset/stateful_set_control.go, stateful_set_utils.go (v1.30.14 to
 v1.38.0-rc.0).
@@ -39,15 +44,19 @@ class SetSpec(Record):
     """A StatefulSet's spec with its defaults filled in."""
 
     start: int
+    """The ordinal of the first pod."""
     replicas: int
     ordered: bool
+    """Whether podManagementPolicy is OrderedReady, and not Parallel."""
     strategy: str
+    """The type of the update strategy, such as RollingUpdate or OnDelete."""
     partition: int
     """The lowest pod index that a rolling update replaces.
 
     Indexes count from 0, even if the StatefulSet's `ordinals.start` is higher.
     """
     has_rolling_update: bool
+    """Whether the stored spec has the field `updateStrategy.rollingUpdate`."""
     min_ready_seconds: int
     max_unavailable: int | None
     """The rolling update's maxUnavailable limit.
@@ -55,7 +64,10 @@ class SetSpec(Record):
     None if the MaxUnavailableStatefulSet feature gate is off. Pods are then updated one at a time.
     """
     limited_from: int
-    """The lowest pod index that counts for maxUnavailable: since 1.38 the partition, before 0."""
+    """The lowest pod index that counts for maxUnavailable.
+
+    It is the partition since Kubernetes 1.38, and 0 in earlier releases.
+    """
 
 
 def _spec_of(item: StatefulSet, server: Release) -> SetSpec:
@@ -63,17 +75,17 @@ def _spec_of(item: StatefulSet, server: Release) -> SetSpec:
     spec = item.spec
     strategy = spec.update_strategy
     limited_from = min(item.partition, item.replicas) if server.since(38) else 0
-    limit = item.max_unavailable_of(item.replicas - limited_from)
+    max_unavailable = item.max_unavailable_of(item.replicas - limited_from)
     return SetSpec(
         start=item.first_ordinal,
         replicas=item.replicas,
         ordered=spec.pod_management_policy in ("", ORDERED_READY),
         strategy=strategy.type or ROLLING_UPDATE,
         partition=item.partition,
-        # Only an absent type is defaulted together with its partition.
+        # The API server fills in `rollingUpdate` only if the strategy's type is absent too.
         has_rolling_update=not strategy.type or strategy.rolling_update is not None,
         min_ready_seconds=item.min_ready_seconds,
-        max_unavailable=limit if server.enabled("MaxUnavailableStatefulSet") else None,
+        max_unavailable=max_unavailable if server.enabled("MaxUnavailableStatefulSet") else None,
         limited_from=limited_from,
     )
 
@@ -95,12 +107,13 @@ class StatefulSetSync:
         end = self.spec.start + self.spec.replicas
         replicas: dict[int, LivePod] = {}
         self.condemned: list[LivePod] = []
+        """The pods that a scale-down deletes, the highest ordinal first."""
         for live in world.store.pods_of(self.owner):
-            number = live.ordinal
-            if number is None:
+            ordinal = live.ordinal
+            if ordinal is None:
                 continue
-            if start <= number < end:
-                replicas[number - start] = live
+            if start <= ordinal < end:
+                replicas[ordinal - start] = live
             else:
                 self.condemned.append(live)
         self.replicas = {index: replicas[index] for index in sorted(replicas)}
@@ -110,9 +123,10 @@ class StatefulSetSync:
         """
         missing = self.spec.replicas - len(replicas)
         self.may_create = cap_pods_to_create(world, self.owner, len(replicas), missing)
+        """How many more pods this sync may create. A huge StatefulSet is simulated only in part."""
         self.condemned.sort(key=lambda live: -(live.ordinal or 0))
 
-    # Health
+    # The state of one pod. None stands for a pod that does not exist.
 
     def running_and_ready(self, live: LivePod | None) -> bool:
         return live is not None and live.ready and not live.terminal
@@ -136,21 +150,22 @@ class StatefulSetSync:
         return not self.available(live)
 
     def revision(self, live: LivePod) -> str:
-        # A pod of a hand-written snapshot may lack the label: it is of the set's first revision.
+        # A pod in a hand-written file may lack the label. It then counts as the current revision.
         return live.revision or self.revisions.current
 
     def outdated(self, live: LivePod) -> bool:
         return self.revision(live) != self.revisions.update
 
-    # The pass
+    # The steps of a sync
 
     def run(self) -> None:
+        """Create the missing pods, delete the condemned ones, and then continue any update."""
         if self.item.metadata.deletion_timestamp is not None:
             return
         if self.deletes_claims:
             collect_claims(self.world, self.item)
-        if gap := self._strategy_gap():
-            self.world.not_checked[str(self.owner)] = gap
+        if reason := self._why_strategy_is_not_simulated():
+            self.world.not_checked[str(self.owner)] = reason
         if self.item.recreates and self._delete_old_pods():
             return
         if self._scale() and self.spec.strategy == ROLLING_UPDATE:
@@ -160,7 +175,7 @@ class StatefulSetSync:
             pods = self.world.store.pods_of(self.owner)
             resync_when_available(self.world, self.owner, pods, self.spec.min_ready_seconds)
 
-    def _strategy_gap(self) -> str:
+    def _why_strategy_is_not_simulated(self) -> str:
         """Return why the update strategy cannot be simulated, or "" if it can."""
         strategy = self.spec.strategy
         if strategy not in (ROLLING_UPDATE, *self.item.other_strategies):
@@ -194,24 +209,25 @@ class StatefulSetSync:
         """Create or check the pod of each ordinal, and return whether the sync may continue.
 
         With podManagementPolicy Parallel, ordinals are processed in batches of 1, 2, 4 and so on,
-        until a quota rejects a pod.
+        until the API server refuses a pod.
         Upstream: processReplica, runForAll.
         """
-        done = 0
-        batch = 1
-        while done < self.spec.replicas:
-            for index in range(done, min(done + batch, self.spec.replicas)):
+        processed = 0
+        batch_size = 1
+        while processed < self.spec.replicas:
+            for index in range(processed, min(processed + batch_size, self.spec.replicas)):
                 if index not in self.replicas and self.may_create <= 0:
-                    return True
+                    return True  # the remaining pods are only counted, not simulated
                 if not self._process_replica(index) and self.spec.ordered:
                     return False
             if self.refused:
                 return False
-            done = done + batch
-            batch = 2 * batch
+            processed += batch_size
+            batch_size *= 2
         return True
 
     def _process_replica(self, index: int) -> bool:
+        """Create or check one pod, and return whether an OrderedReady sync may go to the next."""
         live = self.replicas.get(index)
         if live is None:
             return self._create_pod(index)
@@ -220,13 +236,15 @@ class StatefulSetSync:
             return False
         if self.spec.ordered and (live.terminating or not self.available(live)):
             return False
+        # A pod that was condemned and is wanted again must no longer take its claims with it.
         if self.deletes_claims:
             disown_claims(self.world, self.item, live)
         return True
 
     def _create_pod(self, index: int) -> bool:
-        number = self.spec.start + index
-        name = f"{self.item.name}-{number}"
+        """Create the pod at this index with its claims, and return whether the sync may go on."""
+        ordinal = self.spec.start + index
+        name = f"{self.item.name}-{ordinal}"
         revision = self._revision_for(index)
         template = self.revisions.templates.get(revision)
         if template is None:
@@ -234,7 +252,7 @@ class StatefulSetSync:
             template = self.item.spec.template
         labels = {
             "statefulset.kubernetes.io/pod-name": name,
-            "apps.kubernetes.io/pod-index": str(number),
+            "apps.kubernetes.io/pod-index": str(ordinal),
             REVISION_LABEL: revision,
         }
         refusal = next(claim_refusals(self.item, name, self.world.snapshot), None)
@@ -243,34 +261,41 @@ class StatefulSetSync:
         pod = pod_from_template(template, self.item, name, labels, self.world.timestamp())
         pod = with_claims(pod, claims_of(self.item, name))
         created = self.world.create(self.world.admission.admit_pod(pod), self.owner, refusal)
-        self.refused |= not created
-        self.may_create -= created
+        if created:
+            self.may_create -= 1
+        else:
+            self.refused = True
+        # With OrderedReady, the next pod has to wait until this one is Ready.
         return created and not self.spec.ordered
 
     def _revision_for(self, index: int) -> str:
         """Return the revision for a new pod at this index. Upstream: newVersionedStatefulSetPod."""
         current = self.revisions.current
-        held = self.spec.partition
+        first_updated_index = self.spec.partition
         if not self.spec.has_rolling_update:
+            # Without a partition, the number of pods with the current revision takes its place.
             staying = (live for live in self.replicas.values() if not live.terminating)
-            held = sum(self.revision(live) == current for live in staying)
-        is_held = self.spec.strategy == ROLLING_UPDATE and index < held
-        return current if is_held else self.revisions.update
+            first_updated_index = sum(self.revision(live) == current for live in staying)
+        if self.spec.strategy == ROLLING_UPDATE and index < first_updated_index:
+            return current
+        return self.revisions.update
 
     def _process_condemned(self) -> bool:
         """Delete surplus pods, highest ordinal first, and return whether the sync goes on.
 
         Upstream: processCondemned.
         """
-        for live in self.condemned if self.deletes_claims else ():
-            own_claims(self.world, self.item, live)
-        first = self._first_unhealthy() if self.condemned else None
+        if self.deletes_claims:
+            for live in self.condemned:
+                own_claims(self.world, self.item, live)
+        first_unhealthy = self._first_unhealthy() if self.condemned else None
         for live in self.condemned:
             if live.terminating:
                 if self.spec.ordered:
                     return False
                 continue
-            if self.spec.ordered and not self.available(live) and live is not first:
+            # With OrderedReady, an unavailable pod is deleted only if no lower one is unhealthy.
+            if self.spec.ordered and not self.available(live) and live is not first_unhealthy:
                 return False
             self.world.delete(live.key, why="scaled down")
             if self.spec.ordered:
@@ -278,6 +303,7 @@ class StatefulSetSync:
         return True
 
     def _first_unhealthy(self) -> LivePod | None:
+        """Return the lowest unavailable pod, looking at condemned pods last; else None."""
         ascending = sorted(self.condemned, key=lambda live: live.ordinal or 0)
         return next(filter(self.unavailable, (*self.replicas.values(), *ascending)), None)
 
@@ -293,14 +319,17 @@ class StatefulSetSync:
         elif self.world.server.minor >= 37 and not self.spec.ordered:
             self._update_unavailable_first(targets, limit)
         else:
-            self._roll(targets, limit - self._count_unavailable())
+            self._delete_outdated(targets, limit - self._count_unavailable())
 
     def _count_unavailable(self) -> int:
-        first = self.spec.limited_from
-        counted = (live for index, live in self.replicas.items() if index >= first)
-        return self.spec.replicas - first - sum(not self.unavailable(live) for live in counted)
+        """Return how many pods count against maxUnavailable, including the missing ones."""
+        first_index = self.spec.limited_from
+        counted = (live for index, live in self.replicas.items() if index >= first_index)
+        available = sum(not self.unavailable(live) for live in counted)
+        return self.spec.replicas - first_index - available
 
     def _update_one_by_one(self, targets: Sequence[int]) -> None:
+        """Delete the first outdated pod among these indexes, if all before it are available."""
         for index in targets:
             live = self.current_pod(index)
             if live is not None and self.outdated(live) and not live.terminating:
@@ -315,7 +344,8 @@ class StatefulSetSync:
             f"{self.item.namespace}/{self.item.name}-{self.spec.start + index}"
         )
 
-    def _roll(self, targets: Sequence[int], budget: int) -> None:
+    def _delete_outdated(self, targets: Sequence[int], budget: int) -> None:
+        """Delete up to `budget` outdated pods, in the order of the indexes in `targets`."""
         for index in targets:
             if budget <= 0:
                 return
@@ -336,24 +366,26 @@ class StatefulSetSync:
             for live in reversed(self.replicas.values())
             if self.unavailable(live) and self.outdated(live) and not live.terminating
         ]
-        missing = self._count_unavailable()
-        if missing >= limit and not broken:
+        unavailable_count = self._count_unavailable()
+        if unavailable_count >= limit and not broken:
             return
         for live in broken:
             if (live.ordinal or 0) - self.spec.start >= self.spec.partition:
                 self.world.delete(live.key, why="its revision is old and it is not available")
         healthy = [index for index in targets if not self.unavailable(self.replicas[index])]
-        self._roll(healthy, limit - missing)
+        self._delete_outdated(healthy, limit - unavailable_count)
 
     def _complete_update(self) -> None:
         """Record the new revision as the current one, once all pods are updated and Ready.
 
         Upstream: completeRollingUpdate; completeUpdate from 1.37 on.
         """
-        rolling = self.spec.strategy == ROLLING_UPDATE or self.world.server.minor >= 37
+        # Before Kubernetes 1.37, only a rolling update is ever recorded as complete.
+        can_complete = self.spec.strategy == ROLLING_UPDATE or self.world.server.minor >= 37
         pods = [live for live in self.world.store.pods_of(self.owner) if not live.terminal]
-        done = (p.ready and not p.terminating and not self.outdated(p) for p in pods)
-        if rolling and len(pods) == self.spec.replicas and all(done):
+        if not can_complete or len(pods) != self.spec.replicas:
+            return
+        if all(live.ready and not live.terminating and not self.outdated(live) for live in pods):
             self.revisions = self.revisions.with_update_completed()
 
 
@@ -363,21 +395,25 @@ class StatefulSetController(RevisionController[StatefulSet]):
     basis = Basis.COMPARED
     awaited_state: ClassVar[str] = "Ready"
     sync_type: ClassVar[type[StatefulSetSync]] = StatefulSetSync
+    """The class that performs one sync. The controller for OpenKruise has its own."""
 
     def sync(self) -> None:
         item = self.item
         revisions = self.record_revision(f"{item.name}-{template_hash(item.template)}")
-        step = self.sync_type(self.world, item, revisions)
-        step.run()
-        self.revisions = step.revisions
+        reconciliation = self.sync_type(self.world, item, revisions)
+        reconciliation.run()
+        self.revisions = reconciliation.revisions
 
     def held_by(self, old: Sequence[LivePod], *, healthy: bool) -> str:
         if not healthy or not self.item.replaces_pods:
             return super().held_by(old, healthy=healthy)
         spec = _spec_of(self.item, self.world.server)
-        below = spec.start + spec.partition
-        if old and all((live.ordinal or 0) < below for live in old):
-            return f"partition {spec.partition} keeps ordinals below {below} at the old revision"
+        first_updated = spec.start + spec.partition
+        if old and all((live.ordinal or 0) < first_updated for live in old):
+            return (
+                f"partition {spec.partition} keeps ordinals below {first_updated} "
+                "at the old revision"
+            )
         return ""
 
     def method(self) -> str:

@@ -1,8 +1,11 @@
-"""The PersistentVolumeClaims of a StatefulSet, one for each claim template and ordinal.
+"""Simulates how a StatefulSet creates, keeps and deletes its PersistentVolumeClaims.
 
-A claim is normally kept for the next pod with the same ordinal. If `whenScaled` is Delete, a pod
-that is scaled down becomes the owner of its claims. The garbage collector then deletes them once
-the pod is gone.
+Each pod has one claim for each claim template, such as `data-db-0` for the pod `db-0`. A claim is
+normally kept for the next pod with the same ordinal. The StatefulSet's
+persistentVolumeClaimRetentionPolicy changes that through owner references. If `whenScaled` is
+Delete, a pod that is scaled down becomes the owner of its claims, and the garbage collector deletes
+them once the pod is gone. If `whenDeleted` is Delete, the StatefulSet owns them.
+
 Upstream: pkg/controller/statefulset/stateful_set_utils.go getPersistentVolumeClaims,
 isClaimOwnerUpToDate, updateClaimOwnerRefForSetAndPod; stateful_pod_control.go (v1.30.14 to
 v1.37.2).
@@ -28,8 +31,8 @@ from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.world import World
 
 DELETE: Final = "Delete"
-_POD: Final = "Pod"
-_SET: Final = "StatefulSet"
+_POD_KIND: Final = "Pod"
+_STATEFUL_SET_KIND: Final = "StatefulSet"
 
 
 def deletes_claims_when_scaled(item: StatefulSet) -> bool:
@@ -68,9 +71,9 @@ def ensure_claims(world: World, item: Workload, pod_name: str) -> None:
     Existing claims are reused. No claim is created if the StatefulSet comes from a snapshot that
     was taken without claims, because the claims may already exist in the real cluster.
     """
-    before = world.initial.snapshot
-    existed = before.get(type(item), f"{item.namespace}/{item.name}") is not None
-    if existed and not before.read(PersistentVolumeClaim, item.namespace):
+    initial_snapshot = world.initial.snapshot
+    existed = initial_snapshot.get(type(item), f"{item.namespace}/{item.name}") is not None
+    if existed and not initial_snapshot.read(PersistentVolumeClaim, item.namespace):
         return
     names = claims_of(item, pod_name)
     world.create_claims(
@@ -88,23 +91,27 @@ def ensure_claims(world: World, item: Workload, pod_name: str) -> None:
 
 def own_claims(world: World, item: StatefulSet, live: LivePod) -> None:
     """Make a scaled-down pod the owner of its claims, so that they are deleted with it."""
-    reference = OwnerReference(_POD, live.pod.name, live.uid, "v1", controller=True)
+    reference = OwnerReference(_POD_KIND, live.pod.name, live.uid, "v1", controller=True)
     _set_owner_references(world, item, live, (reference,))
 
 
 def disown_claims(world: World, item: StatefulSet, live: LivePod) -> None:
     """Remove the pod as the owner of its claims, so that they are kept after a scale-up."""
     owners = (
-        owner for claim in _claims(world, item, live) for owner in claim.metadata.owner_references
+        owner
+        for claim in _existing_claims(world, item, live)
+        for owner in claim.metadata.owner_references
     )
-    if any(owner.kind == _POD and owner.uid == live.uid for owner in owners):
+    if any(owner.kind == _POD_KIND and owner.uid == live.uid for owner in owners):
         _set_owner_references(world, item, live, ())
 
 
 def follow_deletion_policy(world: World, item: Workload) -> None:
-    """Make a workload the owner of its pods' claims if `whenDeleted` is Delete, or else not."""
+    """Add or remove the workload as the owner of its pods' claims, as `whenDeleted` requires."""
     version = BY_TYPE[type(item)].api_version
-    reference = OwnerReference(_SET, item.name, item.metadata.uid, version, controller=True)
+    reference = OwnerReference(
+        _STATEFUL_SET_KIND, item.name, item.metadata.uid, version, controller=True
+    )
     owners = (reference,) if deletes_claims_with_set(item) else ()
     for live in world.store.pods_of(Owner.of(item)):
         _set_owner_references(world, item, live, owners)
@@ -116,13 +123,17 @@ def deletes_claims_with_set(item: Workload) -> bool:
 
 
 def claims_by_ordinal(item: Workload, cluster: Snapshot) -> Iterator[PersistentVolumeClaim]:
-    """Yield the existing claims of the pods that a StatefulSet wants."""
-    starts = {f"{template.metadata.name}-{item.name}" for template in item.claim_templates}
-    claims = cluster.in_namespace(PersistentVolumeClaim, item.namespace) if starts else {}
-    for _, claim in sorted(claims.items()):
-        start, _, number = claim.name.rpartition("-")
-        if start in starts and number.isdecimal():
-            yield from [claim] if 0 <= int(number) - item.first_ordinal < item.replicas else []
+    """Yield the existing claims of the pods that a StatefulSet wants, sorted by name."""
+    # A claim is called TEMPLATE-STATEFULSET-ORDINAL.
+    prefixes = {f"{template.metadata.name}-{item.name}" for template in item.claim_templates}
+    if not prefixes:
+        return
+    for _, claim in sorted(cluster.in_namespace(PersistentVolumeClaim, item.namespace).items()):
+        prefix, _, ordinal = claim.name.rpartition("-")
+        if prefix not in prefixes or not ordinal.isdecimal():
+            continue
+        if 0 <= int(ordinal) - item.first_ordinal < item.replicas:
+            yield claim
 
 
 def owned_claims_without_pod(item: Workload, cluster: Snapshot) -> list[PersistentVolumeClaim]:
@@ -133,14 +144,14 @@ def owned_claims_without_pod(item: Workload, cluster: Snapshot) -> list[Persiste
     """
     if not item.claim_templates:
         return []
-    found = []
+    claims = []
     for _, claim in sorted(cluster.in_namespace(PersistentVolumeClaim, item.namespace).items()):
-        owners = [(each.kind, each.name, each.uid) for each in claim.metadata.owner_references]
+        owners = [(owner.kind, owner.name, owner.uid) for owner in claim.metadata.owner_references]
         ordinal = claim.name.rpartition("-")[2]
         pod = cluster.get(Pod, f"{item.namespace}/{item.name}-{ordinal}")
-        if owners == [(_SET, item.name, item.metadata.uid)] and pod is None:
-            found.append(claim)
-    return found
+        if owners == [(_STATEFUL_SET_KIND, item.name, item.metadata.uid)] and pod is None:
+            claims.append(claim)
+    return claims
 
 
 def claims_deleted_with(item: Object, cluster: Snapshot) -> Iterable[PersistentVolumeClaim]:
@@ -148,10 +159,14 @@ def claims_deleted_with(item: Object, cluster: Snapshot) -> Iterable[PersistentV
     if not isinstance(item, Workload):
         return ()
     claims = list(claims_by_ordinal(item, cluster)) if deletes_claims_with_set(item) else []
-    return claims + [each for each in owned_claims_without_pod(item, cluster) if each not in claims]
+    without_pod = owned_claims_without_pod(item, cluster)
+    return claims + [claim for claim in without_pod if claim not in claims]
 
 
-def _claims(world: World, item: Workload, live: LivePod) -> Iterator[PersistentVolumeClaim]:
+def _existing_claims(
+    world: World, item: Workload, live: LivePod
+) -> Iterator[PersistentVolumeClaim]:
+    """Yield the existing claims that the workload's claim templates give to this pod."""
     claims = world.snapshot.all(PersistentVolumeClaim)
     for name in claims_of(item, live.pod.name).values():
         claim = claims.get(f"{item.namespace}/{name}")
@@ -168,15 +183,19 @@ def _set_owner_references(
     unchanged if another controller owns it. It is also left unchanged if it refers to an earlier
     StatefulSet or pod of the same name.
     """
-    ours = {(_SET, item.name): item.metadata.uid, (_POD, live.pod.name): live.uid}
+    current_uids = {
+        (_STATEFUL_SET_KIND, item.name): item.metadata.uid,
+        (_POD_KIND, live.pod.name): live.uid,
+    }
     changed = []
-    for claim in _claims(world, item, live):
+    for claim in _existing_claims(world, item, live):
         owners = claim.metadata.owner_references
-        expected_uids = [(owner, ours.get((owner.kind, owner.name))) for owner in owners]
+        # The expected uid is None for an owner that is neither the StatefulSet nor the pod.
+        expected_uids = [(owner, current_uids.get((owner.kind, owner.name))) for owner in owners]
         foreign = tuple(owner for owner, uid in expected_uids if uid is None)
-        # Left by an earlier set or pod of the name: upstream does not touch the claim.
-        stale = any(uid is not None and owner.uid != uid for owner, uid in expected_uids)
-        if stale or any(owner.controller for owner in foreign):
+        # Another uid means an earlier object of that name. Kubernetes leaves such a claim alone.
+        has_stale_owner = any(uid is not None and owner.uid != uid for owner, uid in expected_uids)
+        if has_stale_owner or any(owner.controller for owner in foreign):
             continue
         wanted = (*foreign, *references)
         if wanted != owners:
@@ -196,13 +215,14 @@ def collect_claims(world: World, item: StatefulSet) -> None:
         owners = claim.metadata.owner_references
         if claim.namespace != item.namespace or not owners:
             continue
-        if any(owner.kind != _POD or _owner_exists(world, claim, owner) for owner in owners):
+        if any(owner.kind != _POD_KIND or _owner_exists(world, claim, owner) for owner in owners):
             continue
-        user = world.store.user_of(claim)
-        if user is None:
+        user_pod_key = world.store.user_of(claim)
+        if user_pod_key is None:
             snapshot = snapshot.without_object(PersistentVolumeClaim, key)
         else:
-            world.not_checked[user] = Unknown.CLAIM_DELETED.of(claim.name)
+            # The claim would stay Terminating under this pod, and that is not simulated.
+            world.not_checked[user_pod_key] = Unknown.CLAIM_DELETED.of(claim.name)
     if snapshot is not world.snapshot:
         world.cluster = world.cluster.with_snapshot(snapshot)
 

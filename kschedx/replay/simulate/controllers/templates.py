@@ -1,4 +1,7 @@
-"""Creation of pods from a workload's template, as controllers do it.
+"""Builds pods from a workload's template, for the simulated controllers.
+
+A new pod gets a name, a revision hash and an owner reference, as from a real controller. Names and
+hashes are not random, so that a simulation gives the same result in every run.
 
 Upstream: pkg/controller/controller_utils.go GetPodFromTemplate (v1.35.4).
 Differences: hashes and generated names differ from upstream's.
@@ -18,11 +21,12 @@ from kschedx.model.snapshot.kinds import BY_TYPE
 
 @cached_for_last
 def template_hash(template: PodTemplate) -> str:
-    """Return the hash of a template. It is the same however kschedx has got to know it."""
+    """Return a short hash that identifies a template.
+
+    The annotations that kschedx adds to templates do not affect it. The result is cached, because
+    controllers ask for it at every sync.
+    """
     return fingerprint(as_written(template))
-
-
-"""Returns a hash of ten characters that identifies a template. Controllers ask at every sync."""
 
 
 def pod_suffix(serial: int) -> str:
@@ -40,6 +44,7 @@ def pod_suffix(serial: int) -> str:
 def reference_to(owner: Object) -> OwnerReference:
     """Return the owner reference of the pods or ReplicaSets that are made for `owner`."""
     if isinstance(owner, Workload) and owner.members:
+        # The pods of an operator's resource belong to one of its members, such as a StatefulSet.
         return owner.members[0]
     kind = BY_TYPE[type(owner)]
     return OwnerReference(

@@ -1,4 +1,10 @@
-"""The controller of Argo Rollouts in a simulated cluster. It scales ReplicaSets.
+"""Runs an Argo Rollout in a simulated cluster, to predict whether its update completes.
+
+The decisions of each sync are made in `sync.py`. This controller reads the Rollout and its
+ReplicaSets from the `World` (the state of the simulation) into a record called `observed`, and
+applies the result. It also handles the progress deadline, `restartAt` and `workloadRef`. A
+ReplicaSet is named by the hash of its template, and the *stable* one runs the last version that was
+fully rolled out. A Rollout is *under test* if the simulation is about a change that affects it.
 
 Upstream: argo-rollouts rollout/{controller,sync,restart}.go, utils/conditions (v1.10.2).
 Differences: a person promotes at once. A Rollout that is not under test stays in its pause.
@@ -36,6 +42,7 @@ from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.world import World
 
 _DEFAULT_DEADLINE_SECONDS: Final = 600
+"""Argo Rollouts' default for progressDeadlineSeconds."""
 
 
 def _hash_of(replica_set: ReplicaSet) -> str:
@@ -53,108 +60,137 @@ class ArgoRolloutController(Controller[ArgoRollout]):
 
     def __init__(self, world: World, owner: Owner) -> None:
         super().__init__(world, owner)
-        stored = world.initial.store.workloads.get(owner)
-        self._stored = stored if isinstance(stored, ArgoRollout) else None
-        self._applied = self._stored or self.item
+        original = world.initial.store.workloads.get(owner)
+        self._original = original if isinstance(original, ArgoRollout) else None
+        """The Rollout at the start of the simulation; None if the simulation has created it."""
+        self._last_synced = self._original or self.item
         """The version of the Rollout that the last sync has seen."""
         self._hashes: list[tuple[PodTemplate, str]] = []
         """The templates that the Rollout has had, each with the hash of its ReplicaSet."""
         self.state = self._read_state()
+        """How far the update has come."""
         self._is_first_revision = not self.state.stable
-        self._deadlines: dict[str, Seconds] = {
-            _hash_of(each): at
-            for each in replica_sets_by_age(world, owner)
-            if (at := self._seconds(each.metadata.annotations.get(SCALE_DOWN_DEADLINE))) is not None
-        }
-        self._start: SyncState | None = None
-        """The moment at which the present update began, or at which the simulation met it."""
-        self._counts = (0, 0, 0)
+        self._deadlines: dict[str, Seconds] = {}
+        """The time at which each ReplicaSet is due to be scaled down, by hash."""
+        for replica_set in replica_sets_by_age(world, owner):
+            deadline = self._to_seconds(replica_set.metadata.annotations.get(SCALE_DOWN_DEADLINE))
+            if deadline is not None:
+                self._deadlines[_hash_of(replica_set)] = deadline
+        self._update_start: SyncState | None = None
+        """What the first simulated sync of the present update has observed."""
+        self._last_counts = (0, 0, 0)
+        """The numbers of new, old and available pods at the last sync, which show any progress."""
         self._progress_at = world.now
+        """The time of the last progress, from which the progress deadline counts."""
         self._wake_times: set[Seconds] = set()
+        """The times for which a sync has been planned."""
         self._evictions = EvictionApi(world)
-        self._restart: tuple[str | None, frozenset[str]] = (None, frozenset())
-        """The restartAt that is being carried out, and the uids of the pods that it replaces."""
+        self._restart_at: str | None = None
+        """The value of `spec.restartAt` that is being carried out; None if there is none."""
+        self._pods_to_restart: frozenset[str] = frozenset()
+        """The uids of the pods that this restart replaces, or the keys of those without a uid."""
         self.promotes = True
-        """Whether a person ends each pause that has no duration."""
+        """Whether a person is assumed to end each pause that has no duration."""
         self.timed_out = False
         """Whether the update has made no progress for progressDeadlineSeconds."""
 
-    # The snapshot
+    # Reading the Rollout and its ReplicaSets
 
-    def _seconds(self, timestamp: str | None) -> int | None:
+    def _to_seconds(self, timestamp: str | None) -> int | None:
+        """Convert a timestamp to the time of the simulation; None if there is no valid one."""
         return self.world.initial.calendar.seconds(timestamp)
 
     def _read_state(self) -> UpdateState:
-        """Return the state that the status shows.
+        """Return the state of the update at the start of the simulation.
 
-        What it lacks is inferred from the ReplicaSets.
+        It comes from the Rollout's status. What the status lacks is inferred from the ReplicaSets.
         """
-        item = self._stored
+        item = self._original
         sets = replica_sets_by_age(self.world, self.owner)
         if item is None:
             return UpdateState()
         status = item.status
         snapshot = self.world.snapshot
-        stable = status.stable_rs or next((_hash_of(each) for each in sets if each.replicas), "")
+        stable = status.stable_rs or next((_hash_of(rs) for rs in sets if rs.replicas), "")
         if not sets and (stable or not snapshot.read(ReplicaSet, item.namespace)):
             self.world.not_checked[str(self.owner)] = Unknown.REPLICA_SETS_NOT_READ.of()
         current = status.current_pod_hash or self._find_hash(item.template, stable) or stable
-        observed = str(status.observed_generation) == str(item.metadata.generation)
-        same = any(_hash_of(s) == current and _images(s) == _images(item) for s in sets)
-        if observed and same and item.template_source is None and not snapshot.has_what_if_changes:
-            # The template counts as this ReplicaSet's, whatever a webhook did to that.
+
+        # If the status is up to date, it proves which ReplicaSet has the Rollout's template, even
+        # if a webhook has changed that ReplicaSet. It proves nothing if the template comes from
+        # another workload, or if the user has edited the objects with --with or --without.
+        status_is_current = str(status.observed_generation) == str(item.metadata.generation)
+        images_match = any(_hash_of(rs) == current and _images(rs) == _images(item) for rs in sets)
+        may_differ = item.template_source is not None or snapshot.has_what_if_changes
+        if status_is_current and images_match and not may_differ:
             self._hashes.append((item.template, current))
-        steps = len(item.canary.steps)
+
+        step_count = len(item.canary.steps)
+        reported_step = min(max(status.current_step_index or 0, 0), step_count)
         weights = status.canary.weights
         if weights is None and item.canary.routed and stable:  # all traffic goes to the stable pods
             to_stable = WeightDestination(item.canary.max_weight, stable)
             weights = TrafficWeights(WeightDestination(0, stable), to_stable)
-        pauses = (self._seconds(each.start_time) or 0 for each in status.pause_conditions)
+        pause_starts = (
+            self._to_seconds(pause.start_time) or 0 for pause in status.pause_conditions
+        )
         return UpdateState(
-            stable,
-            current,
-            steps if current == stable else min(max(status.current_step_index or 0, 0), steps),
-            status.abort,
-            status.promote_full,
-            min(pauses, default=None),
-            status.controller_pause or bool(status.pause_conditions),
-            weights,
-            weights.canary.pod_template_hash if weights is not None else "",
-            status.blue_green.active_selector or stable,
-            status.blue_green.scale_up_preview_check_point,
+            stable=stable,
+            current=current,
+            step=step_count if current == stable else reported_step,
+            abort=status.abort,
+            promote_full=status.promote_full,
+            paused_at=min(pause_starts, default=None),
+            controller_pause=status.controller_pause or bool(status.pause_conditions),
+            weights=weights,
+            canary_service=weights.canary.pod_template_hash if weights is not None else "",
+            active_service=status.blue_green.active_selector or stable,
+            past_preview=status.blue_green.scale_up_preview_check_point,
         )
 
-    def _find_hash(self, template: PodTemplate, *likely: str) -> str:
+    def _find_hash(self, template: PodTemplate, *preferred: str) -> str:
         """Return the hash of the ReplicaSet that has this template; empty if there is none.
 
-        Several may match, because kschedx does not read every field. `likely` hashes then go first.
+        Several may match, because kschedx does not read every field. Then the first matching hash
+        in `preferred` is returned, or else that of the oldest ReplicaSet.
         """
         item = self.item
         wanted = comparable(template, item)
         sets = replica_sets_by_age(self.world, self.owner)
-        same = [_hash_of(each) for each in sets if comparable(each.template, item) == wanted]
-        return next((name for name in (*likely, *same) if name in same), "")
+        matching = [_hash_of(rs) for rs in sets if comparable(rs.template, item) == wanted]
+        for set_hash in preferred:
+            if set_hash in matching:
+                return set_hash
+        return matching[0] if matching else ""
 
     def _hash_for(self, template: PodTemplate) -> str:
-        name = next((name for known, name in self._hashes if known == template), "")
-        if not name:
-            found = self._find_hash(template, self.state.current, self.state.stable)
-            name = found or template_hash(template)[::-1]  # not that of a referenced Deployment
-            self._hashes.append((template, name))
-        return name
+        """Return the hash of the template's ReplicaSet, or the hash that a new one will get."""
+        set_hash = next((known_hash for known, known_hash in self._hashes if known == template), "")
+        if not set_hash:
+            existing_hash = self._find_hash(template, self.state.current, self.state.stable)
+            # A new hash is reversed, so that it differs from that of a Deployment with the same
+            # template, to which `workloadRef` may point.
+            set_hash = existing_hash or template_hash(template)[::-1]
+            self._hashes.append((template, set_hash))
+        return set_hash
 
-    def _moment(self) -> SyncState | None:
-        """Return the Rollout with the sizes of its ReplicaSets; None if its new one is missing."""
+    def _observe(self) -> SyncState | None:
+        """Return the Rollout with the pod counts of its ReplicaSets.
+
+        Return None if no ReplicaSet has the Rollout's template yet.
+        """
         item = self.item
         world = self.world
-        sets = []
-        for each in replica_sets_by_age(world, self.owner):
-            active = world.store.active_pods_of(Owner.of(each))
+        sizes = []
+        for replica_set in replica_sets_by_age(world, self.owner):
+            active = world.store.active_pods_of(Owner.of(replica_set))
             available = sum(live.available(item.min_ready_seconds, world.now) for live in active)
-            sets.append(SetSize(_hash_of(each), each.replicas, available, len(active)))
-        name = self._hash_for(item.template)
-        new = next((size for size in sets if size.hash == name), None)
-        return None if new is None else SyncState(item, self.state, tuple(sets), new)
+            sizes.append(
+                SetSize(_hash_of(replica_set), replica_set.replicas, available, len(active))
+            )
+        new_hash = self._hash_for(item.template)
+        new = next((size for size in sizes if size.hash == new_hash), None)
+        return None if new is None else SyncState(item, self.state, tuple(sizes), new)
 
     # Syncing
 
@@ -174,68 +210,83 @@ class ArgoRolloutController(Controller[ArgoRollout]):
             world.not_checked[str(self.owner)] = item.not_simulated
         if item.not_simulated or item.metadata.deletion_timestamp is not None:
             return
-        if str(self.owner) in world.not_checked or (moment := self._begin()) is None:
+        if str(self.owner) in world.not_checked:
             return
-        if self.aborts_after is not None:
-            return  # the scenario reads the stuck state first, and then calls `abort`
-        sync = Sync(moment, self._deadlines, world.now, goes_on=self._under_test)
+        observed = self._follow_spec()
+        if observed is None:
+            return
+        # An update that is due to be aborted stays as it is. The caller first reads where it is
+        # stuck, and then calls `abort`.
+        if self.aborts_after is None:
+            self._take_step(observed)
+
+    def _take_step(self, observed: SyncState) -> None:
+        """Let `Sync` decide, apply its decisions, and plan the next sync."""
+        world = self.world
+        sync = Sync(observed, self._deadlines, world.now, goes_on=self._under_test)
         sync.run()
         self.state = sync.state
-        sets = {_hash_of(each): each for each in replica_sets_by_age(world, self.owner)}
-        for name, replicas in sync.writes:
-            world.set_workload(sets[name].with_replicas(replicas))
+        sets_by_hash = {_hash_of(rs): rs for rs in replica_sets_by_age(world, self.owner)}
+        for set_hash, replicas in sync.writes:
+            world.set_workload(sets_by_hash[set_hash].with_replicas(replicas))
         if self._under_test:
-            self._restart_pods(moment)
-            self._scale_referenced_workload(moment)
-            self._watch_progress(moment)
-        if sync.writes or self.state != moment.state:
+            self._restart_pods(observed)
+            self._scale_referenced_workload(observed)
+            self._watch_progress(observed)
+        if sync.writes or self.state != observed.state:
             self._write_status()
-            world.dirty[self.owner] = None
+            world.dirty[self.owner] = None  # ask for another sync
         elif self._under_test and self.promotes and sync.pause_ends is None:
             self._promote_at_rest()
-        for at in (sync.pause_ends, *self._deadlines.values()):
-            self._wake_at(at)
-        resync_when_available(world, self.owner, self._pods, item.min_ready_seconds)
+        for due_at in (sync.pause_ends, *self._deadlines.values()):
+            self._wake_at(due_at)
+        resync_when_available(world, self.owner, self._pods, observed.item.min_ready_seconds)
 
-    def _begin(self) -> SyncState | None:
-        """Begin a new update if the template or the steps have changed, and return the moment."""
+    def _follow_spec(self) -> SyncState | None:
+        """Begin a new update if the template or the steps have changed, and observe the Rollout.
+
+        Return None if a quota refuses the ReplicaSet for the template.
+        """
         item = self.item
-        before = self._applied
-        world = self.world
-        name = self._hash_for(item.template)
-        self._applied = item
-        changed = name != self.state.current or item.canary.steps != before.canary.steps
-        moment = self._moment()
-        if name != self.state.current or moment is None:
-            self._write_template(name)
-            moment = self._moment()
-        if (source := self._source) is not None and item.template != before.template:
-            world.set_workload(source.with_template(item.template))
-        if moment is None:
+        previous = self._last_synced
+        new_hash = self._hash_for(item.template)
+        self._last_synced = item
+        has_new_template = new_hash != self.state.current
+        has_new_steps = item.canary.steps != previous.canary.steps
+        observed = self._observe()
+        if has_new_template or observed is None:
+            self._write_template(new_hash)
+            observed = self._observe()
+        # With `workloadRef`, a change of the template is really one of the referenced workload.
+        source = self._referenced_workload
+        if source is not None and item.template != previous.template:
+            self.world.set_workload(source.with_template(item.template))
+        if observed is None:
             return None
-        if changed:
-            self.state = restarted(moment)
-            self._start = None
-            self._progress_at = world.now
-            self.timed_out = False
-        elif moment.promoted:
-            self.state = replace(self.state, abort=False)
-        moment = replace(moment, state=self.state)
-        self._start = self._start or moment
-        return moment
 
-    def _write_template(self, name: str) -> None:
-        """Create the new ReplicaSet, or else point its anti-affinity at the stable pods."""
+        if has_new_template or has_new_steps:
+            self.state = restarted(observed)
+            self._update_start = None
+            self._progress_at = self.world.now
+            self.timed_out = False
+        elif observed.promoted:
+            self.state = replace(self.state, abort=False)  # there is no update left to abort
+        observed = replace(observed, state=self.state)
+        if self._update_start is None:
+            self._update_start = observed
+        return observed
+
+    def _write_template(self, new_hash: str) -> None:
+        """Create the new ReplicaSet. If it exists, point its anti-affinity at the stable pods."""
         world = self.world
-        template = set_template(self.item, name, self.state.stable)
-        existing = (
-            each for each in replica_sets_by_age(world, self.owner) if _hash_of(each) == name
-        )
-        if (found := next(existing, None)) is None:
-            create_replica_set(world, self.item, template, 0, {})
+        template = set_template(self.item, new_hash, self.state.stable)
+        sets = replica_sets_by_age(world, self.owner)
+        existing = next((rs for rs in sets if _hash_of(rs) == new_hash), None)
+        if existing is None:
+            create_replica_set(world, self.item, template, size=0, set_annotations={})
         else:
-            spec = replace(found.template.spec, affinity=template.spec.affinity)
-            world.set_workload(found.with_template(replace(found.template, spec=spec)))
+            spec = replace(existing.template.spec, affinity=template.spec.affinity)
+            world.set_workload(existing.with_template(replace(existing.template, spec=spec)))
 
     def _write_status(self) -> None:
         """Store the state in the Rollout, from which a later simulation may start."""
@@ -255,6 +306,7 @@ class ArgoRolloutController(Controller[ArgoRollout]):
         self.world.set_workload(replace(item, status=status))
 
     def _wake_at(self, at: Seconds | None) -> None:
+        """Plan a sync for the time `at`, unless that is None, not in the future, or planned."""
         if at is not None and at > self.world.now and at not in self._wake_times:
             self._wake_times.add(at)
             self.world.event_queue.add(at, RESYNC, self.owner)
@@ -276,6 +328,7 @@ class ArgoRolloutController(Controller[ArgoRollout]):
 
     @property
     def _may_abort(self) -> bool:
+        """Whether an update is under way that progressDeadlineAbort would abort on a timeout."""
         updating = not self.state.abort and self.state.stable != self.state.current
         return updating and self.item.spec.progress_deadline_abort
 
@@ -287,78 +340,100 @@ class ArgoRolloutController(Controller[ArgoRollout]):
     def _deadline_seconds(self) -> int:
         return self.item.spec.progress_deadline_seconds or _DEFAULT_DEADLINE_SECONDS
 
-    def _watch_progress(self, moment: SyncState) -> None:
-        """Note whether the update progresses. Upstream: RolloutProgressing, RolloutTimedOut."""
+    def _watch_progress(self, observed: SyncState) -> None:
+        """Set `timed_out` if the update has made no progress until its deadline.
+
+        Upstream: RolloutProgressing, RolloutTimedOut.
+        """
         item = self.item
         state = self.state
+        before = observed.state
         now = self.world.now
-        blue_green = item.spec.strategy.blue_green is not None
-        serving = [s for s in moment.sets if not blue_green or s.hash == state.active_service]
+        is_blue_green = item.spec.strategy.blue_green is not None
+        # In blue-green, only the pods behind the active Service count as available.
+        serving = [
+            size for size in observed.sets if not is_blue_green or size.hash == state.active_service
+        ]
         available = sum(size.available for size in serving)
-        old = sum(size.existing for size in moment.sets) - moment.new.existing
-        was_new, was_old, was_available = self._counts
-        self._counts = moment.new.existing, old, available
-        moved = (state.step, state.stable) != (moment.state.step, moment.state.stable)
-        paused = item.paused or moment.state.controller_pause or state.controller_pause
-        healthy = moment.promoted and moment.new.available == item.replicas
-        more = moment.new.existing != was_new or old < was_old or available > was_available
-        if moved or more or paused or (healthy and (blue_green or not old)):
+        new_pods = observed.new.existing
+        old_pods = sum(size.existing for size in observed.sets) - new_pods
+        last_new_pods, last_old_pods, last_available = self._last_counts
+        self._last_counts = new_pods, old_pods, available
+
+        has_advanced = (state.step, state.stable) != (before.step, before.stable)
+        pods_have_progressed = (
+            new_pods != last_new_pods or old_pods < last_old_pods or available > last_available
+        )
+        is_paused = item.paused or before.controller_pause or state.controller_pause
+        is_healthy = observed.promoted and observed.new.available == item.replicas
+        is_complete = is_healthy and (is_blue_green or not old_pods)
+        if has_advanced or pods_have_progressed or is_paused or is_complete:
             self._progress_at = now
             self.timed_out = False
-            if paused or healthy:
+            if is_paused or is_healthy:
                 return
-        if any(size.hash in self._deadlines for size in moment.older):
-            return
-        due = self._progress_at + self._deadline_seconds
-        self.timed_out = now > due
+        if any(size.hash in self._deadlines for size in observed.older):
+            return  # no timeout while an old ReplicaSet waits for its scale-down
+        deadline = self._progress_at + self._deadline_seconds
+        self.timed_out = now > deadline
         if self._may_abort:
-            self._wake_at(due + 1)
+            self._wake_at(deadline + 1)
 
-    def _restart_pods(self, moment: SyncState) -> None:
+    def _restart_pods(self, observed: SyncState) -> None:
         """Evict the pods that are older than restartAt, as far as maxUnavailable allows."""
         item = self.item
         world = self.world
-        if item.spec.restart_at in (None, item.status.restarted_at):
+        restart_at = item.spec.restart_at
+        if restart_at in (None, item.status.restarted_at):
             return
-        if self._restart[0] != item.spec.restart_at:
-            is_new = self._stored is None or self._stored.spec.restart_at != item.spec.restart_at
-            at = world.now + 1 if is_new else self._seconds(item.spec.restart_at) or 0
-            older = frozenset(live.uid or live.key for live in self._pods if live.created < at)
-            self._restart = item.spec.restart_at, older
-        wanted = max(item.replicas, sum(size.replicas for size in moment.sets))
-        spare = sum(size.available for size in moment.sets) - wanted
-        spare += max(item.limits.max_unavailable, 1)
+        if self._restart_at != restart_at:
+            # A restart that the simulated change asks for applies to all pods that exist now.
+            is_simulated = self._original is None or self._original.spec.restart_at != restart_at
+            cutoff = world.now + 1 if is_simulated else (self._to_seconds(restart_at) or 0)
+            self._restart_at = restart_at
+            self._pods_to_restart = frozenset(
+                live.uid or live.key for live in self._pods if live.created < cutoff
+            )
+        wanted = max(item.replicas, sum(size.replicas for size in observed.sets))
+        available = sum(size.available for size in observed.sets)
+        # One pod at a time is restarted even if maxUnavailable is 0.
+        may_evict = available - wanted + max(item.limits.max_unavailable, 1)
         for live in self._not_restarted(self._pods):
-            if spare > 0 and live.active:
+            if may_evict > 0 and live.active:
                 answer = self._evictions.evict(live).answer
-                spare -= answer is EvictionResponse.EVICTED
-                self._wake_at(world.now + 1 if answer is EvictionResponse.CONFLICT else None)
+                if answer is EvictionResponse.EVICTED:
+                    may_evict -= 1
+                elif answer is EvictionResponse.CONFLICT:
+                    self._wake_at(world.now + 1)
 
     def _not_restarted(self, pods: Sequence[LivePod]) -> list[LivePod]:
-        return [live for live in pods if (live.uid or live.key) in self._restart[1]]
+        """Return those of `pods` that a restart has yet to replace."""
+        return [live for live in pods if (live.uid or live.key) in self._pods_to_restart]
 
     @property
-    def _source(self) -> Scalable | None:
-        if (source := self.item.template_source) is None:
+    def _referenced_workload(self) -> Scalable | None:
+        """The workload that `workloadRef` names; None if there is none, or it is not stored."""
+        reference = self.item.template_source
+        if reference is None:
             return None
-        found = self.world.store.workloads.get(
-            Owner(source.kind, self.owner.namespace, source.name)
-        )
-        return found if isinstance(found, Scalable) else None
+        owner = Owner(reference.kind, self.owner.namespace, reference.name)
+        workload = self.world.store.workloads.get(owner)
+        return workload if isinstance(workload, Scalable) else None
 
-    def _scale_referenced_workload(self, moment: SyncState) -> None:
+    def _scale_referenced_workload(self, observed: SyncState) -> None:
         """Scale down the Deployment that the Rollout takes over from, as `scaleDown` asks."""
         reference = self.item.spec.workload_ref
-        source = self._source
+        source = self._referenced_workload
         item = self.item
         if reference is None or source is None or not self._is_first_revision:
             return
-        missing = max(item.replicas - moment.new.available, 0)
-        gradual = reference.scale_down == "progressively" and moment.new.available
-        if gradual or (reference.scale_down == "onsuccess" and not missing):
+        # The Deployment keeps as many pods as the Rollout still lacks.
+        missing = max(item.replicas - observed.new.available, 0)
+        shrinks_gradually = reference.scale_down == "progressively" and observed.new.available
+        if shrinks_gradually or (reference.scale_down == "onsuccess" and not missing):
             self.world.set_workload(source.with_replicas(missing))
 
-    # Results
+    # Facts for the report
 
     def updated_pods(self, pods: Sequence[LivePod]) -> Sequence[LivePod]:
         waiting = self._not_restarted(pods)
@@ -369,64 +444,75 @@ class ArgoRolloutController(Controller[ArgoRollout]):
         return isinstance(owner, ReplicaSet) and _hash_of(owner) == self._hash_for(template)
 
     def held_by(self, old: Sequence[LivePod], *, healthy: bool) -> str:
-        moment = self._moment()
+        observed = self._observe()
         if self.item.paused:
             return "the Rollout is paused"
-        if moment is None or any(size.available < size.replicas for size in moment.sets):
+        # If pods are missing, the update waits for them, and not for a setting.
+        if observed is None or any(size.available < size.replicas for size in observed.sets):
             return ""
         if self.state.abort:
             return "its update has been aborted"
         if self._not_restarted(old):
             return "a disruption budget forbids the restart"
-        keeps = moment.promoted and not moment.scale_down_delay
-        return "scaleDownDelaySeconds 0 keeps the old pods" if keeps else ""
+        if observed.promoted and not observed.scale_down_delay:
+            return "scaleDownDelaySeconds 0 keeps the old pods"
+        return ""
 
     def strategy_step(self) -> StrategyStep | None:
-        moment = self._moment()
-        start = self._start
-        if moment is None or start is None:
+        observed = self._observe()
+        start = self._update_start
+        if observed is None or start is None:
             return None
-        steps = len(self.item.canary.steps)
-        if moment.promoted and not start.promoted and moment.new.available >= self.item.replicas:
-            name = "its end"
-        elif moment.promoted or start.stable is None:
-            name = ""
-        elif (blue_green := self.item.spec.strategy.blue_green) is not None:
-            previews = blue_green.preview_replica_count is not None and not self.state.past_preview
-            name = "its preview" if previews else "its blue-green switch"
-        elif moment.step is not None:
-            name = f"step {self.state.step + 1} of {steps} ({moment.step})"
-        else:
-            name = f"its promotion after step {steps} of {steps}" if steps else "its promotion"
         return StrategyStep(
-            name=name,
-            number=self.state.step + 1 if moment.step is not None else None,
-            steps=steps,
-            new_pods=moment.new.replicas,
-            old_pods=sum(size.replicas for size in moment.sets) - moment.new.replicas,
+            name=self._describe_step(observed, start),
+            number=self.state.step + 1 if observed.step is not None else None,
+            steps=len(self.item.canary.steps),
+            new_pods=observed.new.replicas,
+            old_pods=sum(size.replicas for size in observed.sets) - observed.new.replicas,
             peak_pods=peak_pods(start),
         )
 
+    def _describe_step(self, observed: SyncState, start: SyncState) -> str:
+        """Name the point that the update has reached since `start`; empty if there is no update."""
+        has_all_new_pods = observed.new.available >= self.item.replicas
+        if observed.promoted and not start.promoted and has_all_new_pods:
+            return "its end"
+        if observed.promoted or start.stable is None:
+            return ""
+        blue_green = self.item.spec.strategy.blue_green
+        if blue_green is not None:
+            in_preview = (
+                blue_green.preview_replica_count is not None and not self.state.past_preview
+            )
+            return "its preview" if in_preview else "its blue-green switch"
+        steps = len(self.item.canary.steps)
+        if observed.step is not None:
+            return f"step {self.state.step + 1} of {steps} ({observed.step})"
+        return f"its promotion after step {steps} of {steps}" if steps else "its promotion"
+
     def update_assumptions(self) -> Iterator[str]:
         item = self.item
-        start = self._start
+        start = self._update_start
         if start is None or start.promoted or start.stable is None or start.state.abort:
-            return
-        canary = item.canary
+            return  # no update with steps or pauses was simulated
         blue_green = item.spec.strategy.blue_green
-        steps = canary.steps[start.state.step :]
-        waits = any(step.pause is not None and step.pause.seconds is None for step in steps)
-        tests = canary.analysis is not None or any(step.tests for step in steps)
-        if blue_green is not None:
-            waits = blue_green.auto_promotion_enabled is False
+        if blue_green is None:
+            canary = item.canary
+            steps = canary.steps[start.state.step :]
+            needs_person = any(
+                step.pause is not None and step.pause.seconds is None for step in steps
+            )
+            has_analysis = canary.analysis is not None or any(step.tests for step in steps)
+        else:
+            needs_person = blue_green.auto_promotion_enabled is False
             analyses = blue_green.pre_promotion_analysis, blue_green.post_promotion_analysis
-            tests = analyses != (None, None)
-        if waits:
+            has_analysis = analyses != (None, None)
+        if needs_person:
             yield "somebody promotes the Rollout at each pause that has no duration"
-        if tests:
+        if has_analysis:
             yield "each analysis and experiment succeeds at once and needs no room"
 
     @property
     def written_from_source(self) -> tuple[str, ...]:
-        used = {"workloadRef": self.item.template_source, "restartAt": self._restart[0]}
-        return tuple(name for name, value in used.items() if value)
+        features = {"workloadRef": self.item.template_source, "restartAt": self._restart_at}
+        return tuple(name for name, value in features.items() if value)

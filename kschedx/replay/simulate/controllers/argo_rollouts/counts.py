@@ -1,4 +1,10 @@
-"""The sizes that Argo Rollouts gives the ReplicaSets of a canary update, and their traffic.
+"""Computes the pod counts and the traffic split of an Argo Rollouts canary update.
+
+Each step of a canary sets a *weight*, the share of the traffic for the new ReplicaSet. A *basic*
+canary has no traffic router, so the pod counts approximate the weight: 20% of 10 replicas is 2 new
+and 8 stable pods. A *routed* canary leaves the split to a router, and keeps all stable pods unless
+`dynamicStableScale` is set. The argument `observed` is always the Rollout with the pod counts of
+its ReplicaSets at the start of one sync.
 
 Upstream: argo-rollouts utils/replicaset/canary.go, rollout/{trafficrouting,service}.go (v1.10.2).
 Differences: the router applies a weight at once, and experiments get no traffic.
@@ -7,6 +13,7 @@ Differences: the router applies a weight at once, and experiments get no traffic
 from __future__ import annotations
 
 from collections.abc import Sequence
+from typing import NamedTuple
 
 from kschedx.base.record import replace
 from kschedx.model.api.workloads.argo_rollout import (
@@ -18,31 +25,41 @@ from kschedx.model.api.workloads.argo_rollout import (
 from kschedx.replay.simulate.controllers.argo_rollouts.state import SetSize, SyncState, UpdateState
 
 
-def canary_counts(moment: SyncState, weights: TrafficWeights | None) -> tuple[int, int]:
+class _PodLimits(NamedTuple):
+    """What maxUnavailable and maxSurge allow for all ReplicaSets of a basic canary together."""
+
+    min_available: int
+    max_pods: int
+
+
+def canary_counts(observed: SyncState, weights: TrafficWeights | None) -> tuple[int, int]:
     """Return the next sizes of the new and the stable ReplicaSet.
 
     `weights` is the split of the traffic, which only a canary with traffic routing has.
     """
-    return _routed_counts(moment, weights) if moment.item.canary.routed else _basic_counts(moment)
+    if observed.item.canary.routed:
+        return _routed_counts(observed, weights)
+    return _basic_counts(observed)
 
 
-def step_reached(moment: SyncState, weights: TrafficWeights | None) -> bool:
+def step_reached(observed: SyncState, weights: TrafficWeights | None) -> bool:
     """Return whether the ReplicaSets have the pods that a setWeight step waits for."""
-    canary = moment.item.canary
-    stable = moment.stable
-    new_count, stable_count = canary_counts(moment, weights)
-    if not enough_available(moment, moment.new, new_count):
+    canary = observed.item.canary
+    stable = observed.stable
+    new_count, stable_count = canary_counts(observed, weights)
+    if not enough_available(observed, observed.new, new_count):
         return False
     if canary.routed and canary.dynamic_stable_scale:
         return True
     if stable is None or not stable_count == stable.replicas == stable.existing:
         return False
-    return canary.routed or not any(each.available for each in moment.older)
+    # Without a router, the available pods of older ReplicaSets would still take traffic.
+    return canary.routed or not any(size.available for size in observed.older)
 
 
-def enough_available(moment: SyncState, size: SetSize, wanted: int) -> bool:
+def enough_available(observed: SyncState, size: SetSize, wanted: int) -> bool:
     """Return whether a ReplicaSet has `wanted` pods available or meets replicaProgressThreshold."""
-    threshold = moment.item.canary.replica_progress_threshold
+    threshold = observed.item.canary.replica_progress_threshold
     if threshold is None or threshold.value < 0:
         return wanted == size.replicas == size.available
     if threshold.type == "Percent":
@@ -55,197 +72,267 @@ def last_weight(steps: Sequence[CanaryStep]) -> int:
     return next((step.set_weight for step in reversed(steps) if step.set_weight is not None), 0)
 
 
-def step_weight(moment: SyncState) -> int:
+def step_weight(observed: SyncState) -> int:
     """Return the weight that the steps ask for now.
 
     After an abort it is 0, except that dynamicStableScale walks back through the steps.
     """
-    canary = moment.item.canary
-    stable = moment.stable
-    if not moment.state.abort:
-        done = canary.steps[: moment.state.step + 1]
-        return canary.max_weight if moment.step is None else last_weight(done)
+    canary = observed.item.canary
+    stable = observed.stable
+    if not observed.state.abort:
+        if observed.step is None:  # all steps are done
+            return canary.max_weight
+        return last_weight(canary.steps[: observed.state.step + 1])
     if not canary.dynamic_stable_scale or stable is None:
         return 0
-    pods = max(moment.item.replicas - stable.available, moment.new.available)
-    return last_weight([s for s in canary.steps if _pods_for(moment, s.set_weight or 0) < pods])
+    # Go back to the last step that needs fewer new pods than the canary still stands for.
+    canary_pods = max(observed.item.replicas - stable.available, observed.new.available)
+    smaller_steps = [
+        step for step in canary.steps if _pods_for(observed, step.set_weight or 0) < canary_pods
+    ]
+    return last_weight(smaller_steps)
 
 
-def _pods_for(moment: SyncState, weight: int) -> int:
-    return -(-weight * moment.item.replicas // moment.item.canary.max_weight)
+def _pods_for(observed: SyncState, weight: int) -> int:
+    """Return the share of the Rollout's replicas that a weight stands for, rounded up."""
+    return -(-weight * observed.item.replicas // observed.item.canary.max_weight)
 
 
-def _replicas_or_weight(moment: SyncState) -> tuple[int | None, int]:
-    """Return the number of new pods if setCanaryScale states one, and the weight to scale for."""
-    if moment.state.promote_full or not moment.state.stable or moment.promoted:
-        return None, moment.item.canary.max_weight
-    scale = _canary_scale(moment)
+def _replicas_or_weight(observed: SyncState) -> tuple[int | None, int]:
+    """Return what decides the size of the new ReplicaSet, as (replicas, weight).
+
+    If a setCanaryScale step states a number of pods, that is `replicas`, and `weight` is 0.
+    Otherwise `replicas` is None.
+    """
+    if observed.state.promote_full or not observed.state.stable or observed.promoted:
+        return None, observed.item.canary.max_weight
+    scale = _canary_scale(observed)
     if scale.replicas is not None:
         return max(scale.replicas, 0), 0
-    return None, step_weight(moment) if scale.weight is None else max(scale.weight, 0)
+    if scale.weight is not None:
+        return None, max(scale.weight, 0)
+    return None, step_weight(observed)
 
 
-def _canary_scale(moment: SyncState) -> SetCanaryScale:
+def _canary_scale(observed: SyncState) -> SetCanaryScale:
     """Return the setCanaryScale that is in force; an empty one if there is none."""
-    canary = moment.item.canary
-    if (
-        canary.routed
-        and moment.step is not None
-        and not (moment.state.abort and moment.abort_delay)
-    ):
-        for step in reversed(canary.steps[: moment.state.step + 1]):
-            if (scale := step.set_canary_scale) is not None:
-                return SetCanaryScale() if scale.match_traffic_weight else scale
+    canary = observed.item.canary
+    if not canary.routed or observed.step is None:
+        return SetCanaryScale()
+    # An abort ends it, unless abortScaleDownDelaySeconds is 0, which keeps the new pods forever.
+    if observed.state.abort and observed.abort_delay:
+        return SetCanaryScale()
+    for step in reversed(canary.steps[: observed.state.step + 1]):
+        if (scale := step.set_canary_scale) is not None:
+            return SetCanaryScale() if scale.match_traffic_weight else scale
     return SetCanaryScale()
 
 
-def _routed_counts(moment: SyncState, weights: TrafficWeights | None) -> tuple[int, int]:
-    canary = moment.item.canary
-    replicas = moment.item.replicas
+def _routed_counts(observed: SyncState, weights: TrafficWeights | None) -> tuple[int, int]:
+    """Return the sizes of the new and the stable ReplicaSet of a canary with traffic routing."""
+    canary = observed.item.canary
+    replicas = observed.item.replicas
 
     def at_least_minimum(count: int) -> int:
+        """Apply minPodsPerReplicaSet, except to a ReplicaSet that gets no pods at all."""
         return max(count, min(canary.min_pods_per_replica_set or 0, replicas)) if count > 0 else 0
 
-    new, weight = _replicas_or_weight(moment)
-    if new is None:
-        new = at_least_minimum(_pods_for(moment, weight))
+    new_count, weight = _replicas_or_weight(observed)
+    if new_count is None:
+        new_count = at_least_minimum(_pods_for(observed, weight))
     if not canary.dynamic_stable_scale:
-        return new, replicas
-    stable = _pods_for(moment, canary.max_weight - weight)
+        return new_count, replicas
+    stable_count = _pods_for(observed, canary.max_weight - weight)
     if weights is not None:
-        stable = max(stable, _pods_for(moment, weights.stable.weight))
-        if moment.state.abort:
-            new = max(new, _pods_for(moment, weights.canary.weight))
-    return at_least_minimum(new), at_least_minimum(stable)
+        # A ReplicaSet that is losing traffic keeps enough pods for what the router still sends it.
+        stable_count = max(stable_count, _pods_for(observed, weights.stable.weight))
+        if observed.state.abort:
+            new_count = max(new_count, _pods_for(observed, weights.canary.weight))
+    return at_least_minimum(new_count), at_least_minimum(stable_count)
 
 
 def _closest_pair(replicas: int, weight: int, surge: int) -> tuple[int, int]:
-    """Return the numbers of new and stable pods whose ratio is closest to a weight in percent."""
+    """Return the numbers of new and stable pods whose ratio is closest to a weight in percent.
+
+    If `surge` is above 0, the two may add up to one more than `replicas`.
+    """
     if replicas == 0:
         return 0, 0
-    low = replicas * weight // 100
-    high = -(-replicas * weight // 100)
-    zero_allowed = weight in (0, 100) or (replicas == 1 and surge == 0)
-    options = []
-    for total in (replicas, replicas + 1) if surge > 0 else (replicas,):
-        if high < total or zero_allowed:
-            options.append((high, total))
-        tied = total * (weight / 100) % 1 == 1 / 2  # in floating point, as upstream
-        if not tied and (low or zero_allowed):
-            options.append((low, total))
-    new, total = min(options, key=lambda o: abs(o[0] * 100 / o[1] - weight), default=(0, replicas))
-    return new, total - new
+    rounded_down = replicas * weight // 100
+    rounded_up = -(-replicas * weight // 100)
+    # Both ReplicaSets get a pod, unless the weight leaves one out or only one pod is allowed.
+    one_may_be_empty = weight in (0, 100) or (replicas == 1 and surge == 0)
+    totals = (replicas, replicas + 1) if surge > 0 else (replicas,)
+    options = []  # pairs of the new pods and all pods
+    for total in totals:
+        if rounded_up < total or one_may_be_empty:
+            options.append((rounded_up, total))
+        # Exactly half a pod is rounded up. The test is in floating point, as in Argo Rollouts.
+        is_half = total * (weight / 100) % 1 == 1 / 2
+        if not is_half and (rounded_down or one_may_be_empty):
+            options.append((rounded_down, total))
+
+    def distance_from_weight(option: tuple[int, int]) -> float:
+        new_pods, all_pods = option
+        return abs(new_pods * 100 / all_pods - weight)
+
+    new_count, total = min(options, key=distance_from_weight, default=(0, replicas))
+    return new_count, total - new_count
 
 
-def _basic_counts(moment: SyncState) -> tuple[int, int]:
-    item = moment.item
-    new = moment.new
-    stable = moment.stable
-    limits = item.limits
-    most = item.replicas + limits.max_surge
-    least = item.replicas - limits.max_unavailable
-    room = max(most - sum(each.replicas for each in moment.sets), 0)
-    if stable is None or stable.hash == new.hash:
-        grown = new.replicas + min(room, max(item.replicas - new.replicas, 0))
-        if new.replicas <= item.replicas or any(each.replicas for each in moment.older):
-            return grown, 0
-        return _shrink(new, stable or SetSize("", 0, 0, 0), item.replicas, 0, (least, most))[0], 0
-    new_target, stable_target = _closest_pair(
-        item.replicas, _replicas_or_weight(moment)[1], limits.max_surge
+def _basic_counts(observed: SyncState) -> tuple[int, int]:
+    """Return the next sizes of the new and the stable ReplicaSet of a canary without a router.
+
+    The sizes move towards the weight only as far as maxSurge and maxUnavailable allow in one step.
+    """
+    item = observed.item
+    new = observed.new
+    stable = observed.stable
+    strategy = item.limits
+    limits = _PodLimits(
+        min_available=item.replicas - strategy.max_unavailable,
+        max_pods=item.replicas + strategy.max_surge,
     )
-    more_stable = min(room, max(stable_target - stable.replicas, 0))
-    stable_count = stable.replicas + more_stable
-    new_count = new.replicas + min(room - more_stable, max(new_target - new.replicas, 0))
-    if any(each.replicas for each in moment.older):
+    may_add = max(limits.max_pods - sum(size.replicas for size in observed.sets), 0)
+    # While older ReplicaSets have pods, those are removed first, and these two only grow.
+    older_have_pods = any(size.replicas for size in observed.older)
+
+    if stable is None or stable.hash == new.hash:
+        # There is no separate stable ReplicaSet, so the new one gets all replicas.
+        if new.replicas <= item.replicas or older_have_pods:
+            return new.replicas + min(may_add, max(item.replicas - new.replicas, 0)), 0
+        other = stable or SetSize(hash="", replicas=0, available=0, existing=0)
+        new_count, _ = _shrink(new, other, item.replicas, 0, limits)
+        return new_count, 0
+
+    _, weight = _replicas_or_weight(observed)
+    new_target, stable_target = _closest_pair(item.replicas, weight, strategy.max_surge)
+    # The stable ReplicaSet may grow first, and the new one gets what is left of the surge.
+    added_to_stable = min(may_add, max(stable_target - stable.replicas, 0))
+    added_to_new = min(may_add - added_to_stable, max(new_target - new.replicas, 0))
+    stable_count = stable.replicas + added_to_stable
+    new_count = new.replicas + added_to_new
+    if older_have_pods:
         return new_count, stable_count
     if new_target < new.replicas:
-        return _shrink(new, stable, new_target, stable_count, (least, most))
-    target = stable_count if more_stable else min(stable_target, stable.replicas)
-    stable_count, new_count = _shrink(stable, new, target, new_count, (least, most))
+        return _shrink(new, stable, new_target, stable_count, limits)
+    target = stable_count if added_to_stable else min(stable_target, stable.replicas)
+    stable_count, new_count = _shrink(stable, new, target, new_count, limits)
     return new_count, stable_count
 
 
 def _shrink(
-    size: SetSize, other: SetSize, target: int, other_count: int, bounds: tuple[int, int]
+    size: SetSize, other: SetSize, target: int, other_count: int, limits: _PodLimits
 ) -> tuple[int, int]:
     """Return the next sizes of a ReplicaSet that shrinks towards `target`, and of the other one.
 
-    `bounds` holds the lowest number of available pods, and the highest number of pods.
+    `other_count` is the size that is planned for `other`. The limits may change it.
     """
-    least, most = bounds
-    spare = size.replicas + min(other.available, other.replicas) - least
-    count = max(target, size.replicas - max(spare, 0))
-    if spare <= 0:
+    removable = size.replicas + min(other.available, other.replicas) - limits.min_available
+    count = max(target, size.replicas - max(removable, 0))
+    if removable <= 0:
         return count, other_count
-    other_count -= max(count + other_count - most, 0)
+    # Any pods above maxSurge are taken from the other ReplicaSet.
+    other_count -= max(count + other_count - limits.max_pods, 0)
+    # But it keeps as many of its available pods as maxUnavailable requires.
     available = min(size.available, count) + min(other.available, other_count)
-    other_count += min(max(other.available - other_count, 0), max(least - available, 0))
-    return count - max(count + other_count - most, 0), other_count
+    shortfall = max(limits.min_available - available, 0)
+    other_count += min(max(other.available - other_count, 0), shortfall)
+    # What is then still above maxSurge is taken from the shrinking ReplicaSet.
+    count -= max(count + other_count - limits.max_pods, 0)
+    return count, other_count
 
 
-def route_traffic(moment: SyncState) -> UpdateState:
+def route_traffic(observed: SyncState) -> UpdateState:
     """Return the state after the Services and the weights have followed the available pods."""
-    state = moment.state
-    new = moment.new
-    stable = moment.stable
-    canary = moment.item.canary
-    if not canary.routed or stable is None:
-        return replace(state, weights=state.weights if canary.routed else None)
-    leaving = _left_by_rollback(moment)
+    state = observed.state
+    new = observed.new
+    stable = observed.stable
+    canary = observed.item.canary
+    if not canary.routed:
+        return replace(state, weights=None)
+    if stable is None:
+        return state
+
+    # A Service is switched to a ReplicaSet only once that has an available pod.
+    abandoned_hash = _abandoned_canary_with_traffic(observed)
     if stable.available:
         state = replace(state, active_service=stable.hash)
-    if new.available and leaving is None:
+    if new.available and abandoned_hash is None:
         state = replace(state, canary_service=new.hash)
-    weight = _weight_going_back(moment, stable) if leaving is not None else _weight(moment, stable)
-    if state.abort and weight == 0:
+
+    if abandoned_hash is None:
+        canary_weight = _canary_weight(observed, stable)
+    else:
+        canary_weight = _weight_going_back(observed, stable)
+    if state.abort and canary_weight == 0:
         state = replace(state, canary_service=stable.hash)
-    rest = canary.max_weight - weight
-    needed = rest * moment.item.replicas // canary.max_weight
-    if stable.available < needed and not enough_available(moment, stable, needed):
+
+    # The weights stay as they are until the stable ReplicaSet has the pods for its new share.
+    stable_weight = canary.max_weight - canary_weight
+    needed = stable_weight * observed.item.replicas // canary.max_weight
+    if stable.available < needed and not enough_available(observed, stable, needed):
         return state
-    to_canary = WeightDestination(weight, new.hash if leaving is None else leaving)
-    return replace(state, weights=TrafficWeights(to_canary, WeightDestination(rest, stable.hash)))
+    canary_hash = new.hash if abandoned_hash is None else abandoned_hash
+    weights = TrafficWeights(
+        canary=WeightDestination(canary_weight, canary_hash),
+        stable=WeightDestination(stable_weight, stable.hash),
+    )
+    return replace(state, weights=weights)
 
 
-def _left_by_rollback(moment: SyncState) -> str | None:
-    """Return the hash that keeps traffic until the stable pods are back; None if none does.
+def _abandoned_canary_with_traffic(observed: SyncState) -> str | None:
+    """Return the hash of a canary that still gets traffic after a rollback; else None.
 
-    This happens when dynamicStableScale has shrunk the stable ReplicaSet and its template returns.
+    With dynamicStableScale, an update shrinks the stable ReplicaSet. If the user then restores the
+    stable template, the abandoned canary must serve until the stable pods are back.
     """
-    weights = moment.state.weights
-    new = moment.new
-    if not moment.promoted or not moment.item.canary.dynamic_stable_scale or weights is None:
+    weights = observed.state.weights
+    new = observed.new
+    if not observed.promoted or not observed.item.canary.dynamic_stable_scale or weights is None:
         return None
-    canary = weights.canary.pod_template_hash
-    return canary if canary != new.hash and new.available < moment.item.replicas else None
+    canary_hash = weights.canary.pod_template_hash
+    if canary_hash != new.hash and new.available < observed.item.replicas:
+        return canary_hash
+    return None
 
 
-def _weight(moment: SyncState, stable: SetSize) -> int:
-    state = moment.state
-    canary = moment.item.canary
+def _canary_weight(observed: SyncState, stable: SetSize) -> int:
+    """Return the weight that the router should now give to the new ReplicaSet."""
+    state = observed.state
+    canary = observed.item.canary
     if state.abort:
-        return _weight_going_back(moment, stable)
-    if moment.promoted or not moment.new.available:
+        return _weight_going_back(observed, stable)
+    if observed.promoted or not observed.new.available:
         return 0
+    # A full promotion skips the steps. With dynamicStableScale the weight then follows the
+    # available new pods. Without it, the weight stays as it is until the promotion is complete.
     if state.promote_full and canary.dynamic_stable_scale:
-        return canary.max_weight * moment.new.available // max(moment.item.replicas, 1)
+        return canary.max_weight * observed.new.available // max(observed.item.replicas, 1)
     if state.promote_full:
         return state.weights.canary.weight if state.weights is not None else 0
-    if canary.steps and step_reached(moment, None):
-        return step_weight(moment)
+    if canary.steps and step_reached(observed, None):
+        return step_weight(observed)
+    # Until the pods for the current step are available, the previous weight stays.
     return last_weight(canary.steps[: state.step])
 
 
-def _weight_going_back(moment: SyncState, stable: SetSize) -> int:
-    """Return the weight after an abort or rollback: what the stable pods cannot take yet."""
-    canary = moment.item.canary
-    weights = moment.state.weights
-    if not canary.dynamic_stable_scale or not moment.item.replicas:
+def _weight_going_back(observed: SyncState, stable: SetSize) -> int:
+    """Return the canary's weight after an abort or a rollback.
+
+    It is 0, unless dynamicStableScale has shrunk the stable ReplicaSet. Then the weight falls only
+    as fast as the stable pods come back.
+    """
+    canary = observed.item.canary
+    weights = observed.state.weights
+    if not canary.dynamic_stable_scale or not observed.item.replicas:
         return 0
-    wanted = step_weight(moment)
-    uncovered = canary.max_weight - canary.max_weight * stable.available // moment.item.replicas
+    target_weight = step_weight(observed)
+    # The share of the traffic for which no stable pods are available yet.
+    uncovered = canary.max_weight - canary.max_weight * stable.available // observed.item.replicas
     if weights is None:
-        return max(uncovered, wanted)
-    if wanted <= 0:
-        return min(max(uncovered, 0), weights.canary.weight)
-    return weights.canary.weight if uncovered > wanted else min(wanted, weights.canary.weight)
+        return max(uncovered, target_weight)
+    current_weight = weights.canary.weight
+    if target_weight <= 0:
+        return min(max(uncovered, 0), current_weight)
+    return current_weight if uncovered > target_weight else min(target_weight, current_weight)

@@ -1,10 +1,17 @@
-"""What one sync of Argo Rollouts' controller reads: the Rollout, its progress and ReplicaSets."""
+"""The records that describe an Argo Rollout to one sync of its simulated controller.
+
+A Rollout updates its pods through ReplicaSets, each named here by the hash of its pod template. The
+*stable* ReplicaSet runs the last version that was fully rolled out, and the *new* one has the
+Rollout's present template. An update ends when the new ReplicaSet is *promoted* to be the stable
+one.
+"""
 
 from kschedx.base.record import Record
 from kschedx.model.api.workloads.argo_rollout import ArgoRollout, CanaryStep, TrafficWeights
 from kschedx.model.cluster.clock import Seconds
 
 _DEFAULT_DELAY_SECONDS = 30
+"""Argo Rollouts' default for scaleDownDelaySeconds and abortScaleDownDelaySeconds."""
 
 
 class SetSize(Record):
@@ -12,14 +19,16 @@ class SetSize(Record):
 
     hash: str
     replicas: int
+    """The number of pods that the ReplicaSet's spec asks for."""
     available: int
     existing: int
+    """The number of its pods that are neither finished nor being deleted."""
 
 
 class UpdateState(Record):
     """How far a Rollout's update has come.
 
-    Its controller keeps this in the status and in Services.
+    The real controller keeps these facts in the Rollout's status and in the selectors of Services.
     """
 
     stable: str = ""
@@ -29,16 +38,22 @@ class UpdateState(Record):
     step: int = 0
     """The index of the canary step; after the last step, the number of steps."""
     abort: bool = False
+    """Whether the update is aborted, so that pods and traffic return to the stable ReplicaSet."""
     promote_full: bool = False
+    """Whether a person has asked to skip all remaining steps, with `promote --full`."""
     paused_at: Seconds | None = None
     """The time at which the present pause began; None if there is none."""
     controller_pause: bool = False
-    """Whether the controller has paused. If so without `paused_at`, a person has promoted."""
+    """Whether the controller has begun a pause.
+
+    If this is set and `paused_at` is None, a person has just ended the pause.
+    """
     weights: TrafficWeights | None = None
+    """How the router splits the traffic; None without traffic routing."""
     canary_service: str = ""
     """The hash that the canary Service selects."""
     active_service: str = ""
-    """The hash that the stable Service selects, or the active one of blue-green."""
+    """The hash that a canary's stable Service selects, or the active Service in blue-green."""
     past_preview: bool = False
     """Whether the preview of blue-green is over, so that the new ReplicaSet may get all pods."""
 
@@ -55,30 +70,33 @@ class SyncState(Record):
 
     @property
     def stable(self) -> SetSize | None:
-        return next((each for each in self.sets if each.hash == self.state.stable), None)
+        """The stable ReplicaSet, which may also be the new one; None if there is none."""
+        return next((size for size in self.sets if size.hash == self.state.stable), None)
 
     @property
     def older(self) -> list[SetSize]:
         """The ReplicaSets that are neither new nor stable, the oldest first."""
-        return [each for each in self.sets if each.hash not in (self.new.hash, self.state.stable)]
+        return [size for size in self.sets if size.hash not in (self.new.hash, self.state.stable)]
 
     @property
     def promoted(self) -> bool:
+        """Whether the ReplicaSet being rolled out is the stable one, so that no step is left."""
         return self.state.stable == self.state.current
 
     @property
     def step(self) -> CanaryStep | None:
+        """The current canary step; None after the last step, or if there are no steps."""
         steps = self.item.canary.steps
         return steps[self.state.step] if self.state.step < len(steps) else None
 
     @property
     def scale_down_delay(self) -> int:
         """The seconds for which old pods stay after traffic has left them; 0 means forever."""
-        stated = self.item.settings.scale_down_delay_seconds
-        return _DEFAULT_DELAY_SECONDS if stated is None else stated
+        configured = self.item.settings.scale_down_delay_seconds
+        return _DEFAULT_DELAY_SECONDS if configured is None else configured
 
     @property
     def abort_delay(self) -> int:
         """The seconds for which new pods stay after an abort; 0 means forever."""
-        stated = self.item.settings.abort_scale_down_delay_seconds
-        return _DEFAULT_DELAY_SECONDS if stated is None else stated
+        configured = self.item.settings.abort_scale_down_delay_seconds
+        return _DEFAULT_DELAY_SECONDS if configured is None else configured

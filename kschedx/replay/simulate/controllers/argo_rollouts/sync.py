@@ -1,11 +1,16 @@
-"""One sync of Argo Rollouts' controller: the ReplicaSets that it scales, and the state after it.
+"""Decides what one sync of the Argo Rollouts controller does, for a canary or a blue-green update.
+
+A `Sync` gets `observed`, the Rollout with the pod counts of its ReplicaSets. It works out which
+ReplicaSets to scale, and the next state of the update, but changes no cluster itself. The *new*
+ReplicaSet has the Rollout's template, and the *stable* one runs the last version that was fully
+rolled out. `peak_pods` repeats such syncs to tell how much room an update needs.
 
 Upstream: argo-rollouts rollout/{canary,bluegreen,replicaset,pause,sync}.go (v1.10.2).
 Differences: analyses, experiments and step plugins succeed at once.
 """
 
 from bisect import bisect_left
-from typing import Final
+from typing import Final, NamedTuple
 
 from kschedx.base.record import replace
 from kschedx.model.api.workloads.argo_rollout import BlueGreenStrategy
@@ -19,20 +24,26 @@ from kschedx.replay.simulate.controllers.argo_rollouts.counts import (
 from kschedx.replay.simulate.controllers.argo_rollouts.state import SetSize, SyncState, UpdateState
 
 _MAX_SYNCS: Final = 10_000
+"""The limit for the syncs with which `peak_pods` plays one update through."""
 _LONGER_THAN_ANY_DELAY: Final = 2**32
+"""A number of seconds above any scale-down delay, which is a 32-bit integer."""
 
 
-def restarted(moment: SyncState) -> UpdateState:
+def restarted(observed: SyncState) -> UpdateState:
     """Return the state in which an update begins after its template or its steps have changed.
 
-    As upstream, a later template skips the preview if the unfinished update was past it.
+    As in Argo Rollouts, `past_preview` is not reset. So if an unfinished blue-green update was past
+    its preview, the update to the next template skips the preview.
     """
-    new = moment.new
-    skips = new.hash == moment.state.stable or (new.replicas > 0 and _in_rollback_window(moment))
+    new = observed.new
+    # A return to the stable version, or to a recent one that still has pods, needs no steps.
+    skips_steps = new.hash == observed.state.stable or (
+        new.replicas > 0 and _in_rollback_window(observed)
+    )
     return replace(
-        _unpaused(moment.state),
+        _unpaused(observed.state),
         current=new.hash,
-        step=len(moment.item.canary.steps) if skips else 0,
+        step=len(observed.item.canary.steps) if skips_steps else 0,
         abort=False,
         promote_full=False,
     )
@@ -42,32 +53,44 @@ def _unpaused(state: UpdateState) -> UpdateState:
     return replace(state, paused_at=None, controller_pause=False)
 
 
-def _newer_sets_until_stable(moment: SyncState) -> int:
-    """Return by how many ReplicaSets the new one is older than the stable one; 0 if it is not."""
-    stable = moment.stable
-    return max(moment.sets.index(stable) - moment.sets.index(moment.new), 0) if stable else 0
+def _rollback_distance(observed: SyncState) -> int:
+    """Return how many ReplicaSets before the stable one the "new" one was created.
+
+    That is above 0 only if the Rollout has returned to an earlier template.
+    """
+    stable = observed.stable
+    if stable is None:
+        return 0
+    return max(observed.sets.index(stable) - observed.sets.index(observed.new), 0)
 
 
-def _in_rollback_window(moment: SyncState) -> bool:
-    window = moment.item.spec.rollback_window
-    return window is not None and 0 < _newer_sets_until_stable(moment) <= window.revisions
+def _in_rollback_window(observed: SyncState) -> bool:
+    """Whether the update is a rollback that `spec.rollbackWindow` lets skip steps and pauses."""
+    window = observed.item.spec.rollback_window
+    return window is not None and 0 < _rollback_distance(observed) <= window.revisions
 
 
 class Sync:
-    """One sync of a Rollout.
+    """One sync of a Rollout. After `run`, the results are in `writes`, `state` and `pause_ends`.
 
-    As upstream, all decisions rest on `moment`, even after a ReplicaSet has been scaled.
+    As in Argo Rollouts, all decisions rest on the pod counts in `observed`, even after the sync has
+    scaled a ReplicaSet.
     """
 
     def __init__(
-        self, moment: SyncState, deadlines: dict[str, Seconds], now: Seconds, *, goes_on: bool
+        self, observed: SyncState, deadlines: dict[str, Seconds], now: Seconds, *, goes_on: bool
     ) -> None:
-        """Prepare a sync. Without `goes_on`, no pause or analysis ends."""
-        self.moment = moment
-        self.item = moment.item
+        """Prepare a sync.
+
+        `goes_on` says whether the update may proceed by itself. If it is False, no timed pause and
+        no analysis ends.
+        """
+        self.observed = observed
+        self.item = observed.item
         self.now = now
         self.goes_on = goes_on
-        self.state = moment.state
+        self.state = observed.state
+        """The state of the update, which the sync advances. `observed.state` stays as it was."""
         self.deadlines = deadlines
         """The time at which each ReplicaSet is scaled down, by hash. The sync updates it."""
         self.writes: list[tuple[str, int]] = []
@@ -78,13 +101,14 @@ class Sync:
     def run(self) -> None:
         blue_green = self.item.spec.strategy.blue_green
         if blue_green is None:
-            self._canary()
+            self._sync_canary()
         else:
-            self._blue_green(blue_green)
+            self._sync_blue_green(blue_green)
 
     # Both strategies
 
     def _scale(self, size: SetSize, replicas: int) -> bool:
+        """Plan to scale a ReplicaSet to `replicas`, and return whether that is a change."""
         if replicas == size.replicas:
             return False
         self.writes.append((size.hash, replicas))
@@ -94,70 +118,89 @@ class Sync:
 
     @property
     def _delays_abort(self) -> bool:
-        """Whether the update is aborted, and its new pods stay for a while."""
-        moment = self.moment
+        """Whether the update is aborted, and its new pods stay for abortScaleDownDelaySeconds."""
+        observed = self.observed
         item = self.item
-        stated = item.settings.abort_scale_down_delay_seconds is not None
-        delays = not item.is_basic_canary and (stated or not item.canary.dynamic_stable_scale)
-        return (
-            moment.state.abort and moment.stable is not None and delays and moment.abort_delay > 0
+        if not observed.state.abort or observed.stable is None:
+            return False
+        # A basic canary has no such delay. With dynamicStableScale, it has to be set explicitly.
+        is_configured = item.settings.abort_scale_down_delay_seconds is not None
+        has_delay = not item.is_basic_canary and (
+            is_configured or not item.canary.dynamic_stable_scale
         )
+        return has_delay and observed.abort_delay > 0
 
     def _keep_wanted_sets(self) -> None:
+        """Cancel any planned scale-down of the stable ReplicaSet, and of a wanted new one."""
         self.deadlines.pop(self.state.stable, None)
         if not self._delays_abort:
-            self.deadlines.pop(self.moment.new.hash, None)
+            self.deadlines.pop(self.observed.new.hash, None)
 
     def _scale_new(self, replicas: int) -> bool:
-        new = self.moment.new
-        stable = self.moment.stable
+        """Scale the new ReplicaSet to `replicas`, and return whether it was scaled.
+
+        After an abort with a delay, it keeps its size until its deadline, and then goes to 0.
+        """
+        new = self.observed.new
+        stable = self.observed.stable
         if stable is None or not self._delays_abort:
             return self._scale(new, replicas)
         if new.hash in self.deadlines:
-            return self.deadlines[new.hash] <= self.now and self._scale(new, 0)
+            is_due = self.deadlines[new.hash] <= self.now
+            return is_due and self._scale(new, 0)
+        # The delay begins only when the stable ReplicaSet is fully available.
         if stable.available >= self.item.replicas:
-            self.deadlines[new.hash] = self.now + self.moment.abort_delay
+            self.deadlines[new.hash] = self.now + self.observed.abort_delay
         return False
 
     def _gets_traffic(self, size: SetSize) -> bool:
-        weights = self.moment.state.weights
-        state = self.state
-        routed = (weights.canary, weights.stable) if weights is not None else ()
-        hashes = (state.canary_service, state.active_service, self.moment.state.active_service)
-        return size.hash in (*hashes, *(each.pod_template_hash for each in routed))
+        """Whether a Service or the router points to this ReplicaSet."""
+        before = self.observed.state
+        hashes = [self.state.canary_service, self.state.active_service, before.active_service]
+        if before.weights is not None:
+            hashes.append(before.weights.canary.pod_template_hash)
+            hashes.append(before.weights.stable.pod_template_hash)
+        return size.hash in hashes
 
-    def _after_delay(self, size: SetSize, rank: int, waiting: int) -> int:
-        """Return the size of an old ReplicaSet: `waiting` until its delay has passed, and then 0.
+    def _size_with_delay(self, size: SetSize, newer_waiting: int, size_meanwhile: int) -> int:
+        """Return the next size of an old ReplicaSet to which scaleDownDelaySeconds applies.
 
-        `rank` is the number of newer ReplicaSets that wait too.
+        The first call starts the delay and keeps the size. Later calls return `size_meanwhile`, and
+        0 once the delay is over. `newer_waiting` is the number of newer ReplicaSets that wait too,
+        which scaleDownDelayRevisionLimit may limit.
         """
         limit = self.item.settings.scale_down_delay_revision_limit
-        if limit is not None and rank >= limit:
+        if limit is not None and newer_waiting >= limit:
             return 0
         if size.hash in self.deadlines:
-            return waiting if self.deadlines[size.hash] > self.now else 0
-        if self.moment.scale_down_delay:
-            self.deadlines[size.hash] = self.now + self.moment.scale_down_delay
+            return size_meanwhile if self.deadlines[size.hash] > self.now else 0
+        if self.observed.scale_down_delay:  # with a delay of 0, it is never scaled down
+            self.deadlines[size.hash] = self.now + self.observed.scale_down_delay
         return size.replicas
 
     def _pause(self) -> None:
+        """Begin a pause, unless one has begun already or the update is aborted."""
         if self.state.paused_at is None and not (self.state.controller_pause or self.state.abort):
             self.state = replace(self.state, paused_at=self.now, controller_pause=True)
 
     def _pause_is_over(self, seconds: int | None) -> bool:
-        """Return whether a person has ended the pause, or its `seconds` have passed."""
-        before = self.moment.state
+        """Return whether a person has ended the pause, or its `seconds` have passed.
+
+        `seconds` is None for a pause without a duration. For a timed pause, this sets `pause_ends`.
+        """
+        before = self.observed.state
         if before.paused_at is None:
-            return before.controller_pause
+            return before.controller_pause  # if it is still set, a person has ended the pause
         if seconds is None or not self.goes_on:
             return False
         self.pause_ends = before.paused_at + seconds
         return self.now >= self.pause_ends
 
     def _promote(self) -> None:
+        """Complete the update, which makes the new ReplicaSet the stable one."""
         self.state = replace(
             _unpaused(self.state),
-            stable=self.moment.new.hash,
+            stable=self.observed.new.hash,
             step=len(self.item.canary.steps),
             abort=False,
             promote_full=False,
@@ -166,167 +209,221 @@ class Sync:
 
     # Canary
 
-    def _canary(self) -> None:
-        moment = self.moment
-        step = self.moment.step
-        self.state = route_traffic(moment)
-        halted = self.item.paused
-        if not halted and not self._scale_canary() and step is not None and step.pause is not None:
-            self._pause()
-        steps = len(self.item.canary.steps)
-        if self.state.promote_full or _in_rollback_window(moment):
-            self.state = replace(_unpaused(self.state), abort=False, step=steps)
+    def _sync_canary(self) -> None:
+        """Route the traffic, scale the ReplicaSets, and go to the next step if this one is done."""
+        observed = self.observed
+        step = observed.step
+        self.state = route_traffic(observed)
+        paused_by_user = self.item.paused
+        if not paused_by_user:
+            has_scaled = self._scale_canary()
+            # A pause step begins only when there is nothing left to scale.
+            if not has_scaled and step is not None and step.pause is not None:
+                self._pause()
+        step_count = len(self.item.canary.steps)
+        if self.state.promote_full or _in_rollback_window(observed):
+            self.state = replace(_unpaused(self.state), abort=False, step=step_count)
         if self._canary_is_done():
             self._promote()
         elif self.state.abort:
             self.state = replace(_unpaused(self.state), step=0)
-        elif not halted and self.state.step < steps and self._step_is_done():
+        elif not paused_by_user and self.state.step < step_count and self._step_is_done():
             self.state = replace(_unpaused(self.state), step=self.state.step + 1)
 
     def _canary_is_done(self) -> bool:
-        moment = self.moment
+        observed = self.observed
         replicas = self.item.replicas
-        if moment.stable is None:
-            return True
-        ready = moment.new.available >= replicas or enough_available(moment, moment.new, replicas)
-        at_end = moment.promoted or self.state.step >= len(self.item.canary.steps)
-        return ready and at_end and not self.state.abort
+        if observed.stable is None:
+            return True  # the first version of a Rollout takes no steps
+        has_all_pods = observed.new.available >= replicas or enough_available(
+            observed, observed.new, replicas
+        )
+        has_no_step_left = observed.promoted or self.state.step >= len(self.item.canary.steps)
+        return has_all_pods and has_no_step_left and not self.state.abort
 
     def _step_is_done(self) -> bool:
-        step = self.moment.step
+        step = self.observed.step
         assert step is not None
         if step.pause is not None:
             return self._pause_is_over(step.pause.seconds)
         if step.scales:
-            return step_reached(self.moment, self.state.weights)
+            return step_reached(self.observed, self.state.weights)
+        # An analysis, experiment or plugin is assumed to succeed at once, if the update goes on.
         return self.goes_on or not step.tests
 
     def _scale_canary(self) -> bool:
-        """Scale the stable ReplicaSet, or else the new one, or else the older ones."""
-        moment = self.moment
-        stable = self.moment.stable
+        """Scale the stable ReplicaSet, or else the new one, or else the older ones.
+
+        Return whether any was scaled.
+        """
+        observed = self.observed
+        stable = self.observed.stable
         self._keep_wanted_sets()
-        if stable is not None and stable.hash != moment.new.hash:
-            _, replicas = canary_counts(moment, moment.state.weights)
+        if stable is not None and stable.hash != observed.new.hash:
+            _, replicas = canary_counts(observed, observed.state.weights)
             if self._scale(stable, replicas):
                 return True
-        replicas, _ = canary_counts(moment, self.state.weights)
+        replicas, _ = canary_counts(observed, self.state.weights)
         return self._scale_new(replicas) or self._shrink_older()
 
     def _shrink_older(self) -> bool:
-        moment = self.moment
+        """Scale down the ReplicaSets that are neither new nor stable.
+
+        Return True if pods are available above the minimum and the sync has scaled anything.
+        """
+        observed = self.observed
         canary = self.item.canary
-        for size in moment.older:
+        # Their unavailable pods go first, since that costs no availability.
+        for size in observed.older:
             self._scale(size, min(size.available, size.replicas))
-        least = self.item.replicas - self.item.limits.max_unavailable
-        spare = sum(size.available for size in moment.sets) - least
+        min_available = self.item.replicas - self.item.limits.max_unavailable
+        spare = sum(size.available for size in observed.sets) - min_available
         if spare <= 0:
             return False
-        rank = 0
-        for before in reversed(moment.older):
-            size = replace(before, replicas=min(before.available, before.replicas))
+
+        waiting_sets = 0
+        for untrimmed in reversed(observed.older):  # the newest first
+            size = replace(untrimmed, replicas=min(untrimmed.available, untrimmed.replicas))
             if spare <= 0 or not size.replicas or (canary.routed and self._gets_traffic(size)):
                 continue
-            left = 0 if canary.routed else max(size.replicas - spare, 0)
-            waits = moment.promoted or size.hash in self.deadlines
-            if canary.routed and waits and not canary.dynamic_stable_scale:
-                left = self._after_delay(size, rank, size.replicas)
-                rank = rank + 1
-            self._scale(size, left)
-            spare -= size.replicas - left
+            # With a router, a ReplicaSet without traffic can lose all its pods at once.
+            new_size = 0 if canary.routed else max(size.replicas - spare, 0)
+            may_be_delayed = observed.promoted or size.hash in self.deadlines
+            if canary.routed and may_be_delayed and not canary.dynamic_stable_scale:
+                new_size = self._size_with_delay(size, waiting_sets, size.replicas)
+                waiting_sets += 1
+            self._scale(size, new_size)
+            spare -= size.replicas - new_size
         return bool(self.writes)
 
     # Blue-green
 
-    def _blue_green(self, strategy: BlueGreenStrategy) -> None:
-        moment = self.moment
-        new = self.moment.new
-        replicas = self.item.replicas
-        delayed = self.deadlines.get(new.hash, self.now) > self.now
-        back = moment.promoted or _in_rollback_window(moment)
-        fast = (
-            back or moment.state.promote_full or (delayed and _newer_sets_until_stable(moment) > 0)
-        )
+    def _sync_blue_green(self, strategy: BlueGreenStrategy) -> None:
+        """Scale the ReplicaSets, pause before the switch, and then switch the active Service."""
+        observed = self.observed
+        new = observed.new
+        is_fast_tracked = self._is_fast_tracked()
         count = self._blue_green_count(strategy)
         self._scale_blue_green(count)
-        skips_pause = fast or self.state.active_service in ("", new.hash)
-        automatic = strategy.auto_promotion_enabled is not False
-        seconds = strategy.auto_promotion_seconds if automatic else None
-        pause_over = self.state.past_preview or seconds == 0 or self._pause_is_over(seconds)
-        if count == new.replicas == new.available and not self.item.paused:
-            if skips_pause or pause_over or self.state.abort:
+
+        # The pause before the switch lasts autoPromotionSeconds, or else until a person ends it.
+        skips_pause = is_fast_tracked or self.state.active_service in ("", new.hash)
+        promotes_itself = strategy.auto_promotion_enabled is not False
+        pause_seconds = strategy.auto_promotion_seconds if promotes_itself else None
+        pause_is_over = (
+            self.state.past_preview or pause_seconds == 0 or self._pause_is_over(pause_seconds)
+        )
+
+        new_pods_are_available = count == new.replicas == new.available
+        if new_pods_are_available and not self.item.paused:
+            if skips_pause or pause_is_over or self.state.abort:
                 self.state = replace(self.state, paused_at=None)
+                if count == self.item.replicas:  # a smaller preview gets no traffic
+                    active_hash = self.state.stable if self.state.abort else new.hash
+                    self.state = replace(self.state, active_service=active_hash)
             else:
                 self._pause()
-            if count == replicas and (skips_pause or pause_over or self.state.abort):
-                active = self.state.stable if self.state.abort else new.hash
-                self.state = replace(self.state, active_service=active)
-        switched = self.state.active_service in ("", new.hash) and (fast or not self.state.abort)
-        if moment.stable is None or switched:
+
+        has_switched = self.state.active_service in ("", new.hash)
+        if observed.stable is None or (has_switched and (is_fast_tracked or not self.state.abort)):
             self._promote()
-        elif pause_over and strategy.preview_replica_count == new.available:
+        elif pause_is_over and strategy.preview_replica_count == new.available:
             self.state = replace(self.state, past_preview=True)
         if self.state.paused_at is None or self.state.abort:
             self.state = _unpaused(self.state)
 
+    def _is_fast_tracked(self) -> bool:
+        """Whether a blue-green update needs no pause: it is a rollback, or is fully promoted."""
+        observed = self.observed
+        if observed.promoted or _in_rollback_window(observed) or observed.state.promote_full:
+            return True
+        # A rollback to a ReplicaSet whose pods still wait for their scale-down needs none either.
+        awaits_scale_down = self.deadlines.get(observed.new.hash, self.now) > self.now
+        return awaits_scale_down and _rollback_distance(observed) > 0
+
     def _blue_green_count(self, strategy: BlueGreenStrategy) -> int:
         """Return the size of the new ReplicaSet: previewReplicaCount until the preview is over."""
         state = self.state
-        preview = strategy.preview_replica_count
-        others = {size.hash for size in self.moment.sets} - {self.moment.new.hash}
-        resumed = state.past_preview and state.paused_at is None and not self.item.paused
-        if preview is None or state.active_service not in others or state.promote_full or resumed:
+        preview_count = strategy.preview_replica_count
+        other_hashes = {size.hash for size in self.observed.sets} - {self.observed.new.hash}
+        other_is_active = state.active_service in other_hashes
+        has_resumed = state.past_preview and state.paused_at is None and not self.item.paused
+        if preview_count is None or not other_is_active or state.promote_full or has_resumed:
             return self.item.replicas
-        return preview
+        return preview_count
 
-    def _scale_blue_green(self, count: int) -> None:
-        moment = self.moment
+    def _scale_blue_green(self, new_count: int) -> None:
+        """Keep the stable ReplicaSet full, scale the new one, and retire the older ones."""
+        observed = self.observed
         replicas = self.item.replicas
         self._keep_wanted_sets()
-        if moment.stable is not None and moment.stable.hash != moment.new.hash:
-            self._scale(moment.stable, replicas)
-        self._scale_new(count)
-        idle = (s for s in reversed(moment.older) if s.replicas and not self._gets_traffic(s))
-        for rank, size in enumerate(idle):
-            self._scale(size, self._after_delay(size, rank, replicas))
+        if observed.stable is not None and observed.stable.hash != observed.new.hash:
+            self._scale(observed.stable, replicas)
+        self._scale_new(new_count)
+        newest_first = reversed(observed.older)
+        idle = (size for size in newest_first if size.replicas and not self._gets_traffic(size))
+        for newer_waiting, size in enumerate(idle):
+            self._scale(size, self._size_with_delay(size, newer_waiting, replicas))
+
+
+class _PlayedUpdate(NamedTuple):
+    """The result of playing an update through with pod counts alone."""
+
+    most_pods: int
+    """The highest total of replicas that the ReplicaSets have at any time."""
+    completes: bool
 
 
 def peak_pods(start: SyncState) -> int:
     """Return the fewest pods that must fit at once for the rest of an update to complete."""
-    most, _ = _play(start, None)
+    # An update may complete although some pods that it asks for stay Pending for a while. So this
+    # is a binary search between the Rollout's replicas and what it uses with unlimited room.
+    most = _play_update(start, room=None).most_pods
     least = min(start.item.replicas, most)
-    return least + bisect_left(range(least, most), x=True, key=lambda room: _play(start, room)[1])
+
+    def completes_with(room: int) -> bool:
+        return _play_update(start, room).completes
+
+    return least + bisect_left(range(least, most), x=True, key=completes_with)
 
 
-def _play(moment: SyncState, room: int | None) -> tuple[int, bool]:
-    """Play an update with room for some pods, and return its most pods and whether it completes."""
+def _play_update(observed: SyncState, room: int | None) -> _PlayedUpdate:
+    """Sync until nothing changes, in a cluster with room for `room` pods; None is no limit.
+
+    A pod that has room is available at once, and each pause is ended at once.
+    """
     deadlines: dict[str, Seconds] = {}
-    now = most = 0
+    now = 0
+    most_pods = 0
     for _ in range(_MAX_SYNCS):
-        most = max(most, sum(size.replicas for size in moment.sets))
-        sync = Sync(moment, deadlines, now, goes_on=True)
+        most_pods = max(most_pods, sum(size.replicas for size in observed.sets))
+        sync = Sync(observed, deadlines, now, goes_on=True)
         sync.run()
-        sizes = {size.hash: size.replicas for size in moment.sets} | dict(sync.writes)
-        sets = _started(moment.sets, sizes, room)
-        new = next(size for size in sets if size.hash == moment.new.hash)
-        after = SyncState(moment.item, replace(sync.state, paused_at=None), sets, new)
-        if after == moment:
-            if all(at <= now for at in deadlines.values()):
+        sizes = {size.hash: size.replicas for size in observed.sets} | dict(sync.writes)
+        sets = _start_pods(observed.sets, sizes, room)
+        new = next(size for size in sets if size.hash == observed.new.hash)
+        after = SyncState(observed.item, replace(sync.state, paused_at=None), sets, new)
+        if after == observed:
+            # Only a planned scale-down can still change anything, so skip to after it.
+            if all(deadline <= now for deadline in deadlines.values()):
                 break
             now += _LONGER_THAN_ANY_DELAY
-        moment = after
-    return most, moment.promoted and moment.new.available >= moment.item.replicas
+        observed = after
+    completes = observed.promoted and observed.new.available >= observed.item.replicas
+    return _PlayedUpdate(most_pods, completes)
 
 
-def _started(
+def _start_pods(
     sets: tuple[SetSize, ...], sizes: dict[str, int], room: int | None
 ) -> tuple[SetSize, ...]:
-    """Return the ReplicaSets with their new sizes, after the pods that have room have started."""
-    kept = {size.hash: min(size.available, sizes[size.hash]) for size in sets}
-    free = max((sum(sizes.values()) if room is None else room) - sum(kept.values()), 0)
-    result = []
-    for name, replicas in sizes.items():
-        more = min(replicas - kept[name], free)
-        free -= more
-        result.append(SetSize(name, replicas, kept[name] + more, replicas))
-    return tuple(result)
+    """Return the ReplicaSets with their new `sizes`, after the pods that have room have started."""
+    running = {size.hash: min(size.available, sizes[size.hash]) for size in sets}
+    capacity = sum(sizes.values()) if room is None else room
+    free = max(capacity - sum(running.values()), 0)
+    new_sets = []
+    for set_hash, replicas in sizes.items():
+        started = min(replicas - running[set_hash], free)
+        free -= started
+        available = running[set_hash] + started
+        new_sets.append(SetSize(set_hash, replicas, available, existing=replicas))
+    return tuple(new_sets)

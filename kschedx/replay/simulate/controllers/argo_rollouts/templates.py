@@ -1,4 +1,9 @@
-"""The pod templates of a Rollout's ReplicaSets, which Argo Rollouts derives from the Rollout's.
+"""Builds and compares the pod templates of an Argo Rollout's ReplicaSets.
+
+Argo Rollouts does not copy the Rollout's template as it is. It adds a hash label, labels for the
+role of the pods (new or stable), and optionally an anti-affinity that keeps new pods off the nodes
+of stable ones. The simulated controller adds the same, since that can make a new pod Pending. It
+ignores these additions when it looks for the ReplicaSet that has a given template.
 
 Upstream: argo-rollouts utils/replicaset/replicaset.go GenerateReplicaSetAffinity (v1.10.2).
 Differences: pods keep the labels of canaryMetadata or previewMetadata after a promotion.
@@ -22,31 +27,33 @@ from kschedx.model.snapshot.admission.defaults import template_defaults
 
 
 def set_template(item: ArgoRollout, revision: str, stable: str) -> PodTemplate:
-    """Return the template of the new ReplicaSet.
+    """Return the pod template for the ReplicaSet of the Rollout's present template.
 
-    `revision` is its hash, and `stable` the stable one's.
+    `revision` is the hash of that ReplicaSet. `stable` is the hash of the stable ReplicaSet, or
+    empty if there is none yet.
     """
     template = template_defaults(item.template)
     is_stable = stable in ("", revision)
-    extra = _role_metadata(item)[is_stable]
+    new_metadata, stable_metadata = _role_metadata(item)
+    extra = stable_metadata if is_stable else new_metadata
     metadata = replace(
         template.metadata,
         labels={**template.metadata.labels, **extra.labels, ROLLOUT_HASH_LABEL: revision},
         annotations={**template.metadata.annotations, **extra.annotations},
     )
-    apart = item.settings.anti_affinity
-    if apart is None or is_stable:
+    anti_affinity = item.settings.anti_affinity
+    if anti_affinity is None or is_stable:
         return replace(template, metadata=metadata)
-    of_stable = LabelSelectorRequirement(ROLLOUT_HASH_LABEL, "In", (stable,))
-    term = PodAffinityTerm(
-        HOSTNAME, LabelSelector(match_expressions=(of_stable,)), (item.namespace,)
-    )
+
+    has_stable_hash = LabelSelectorRequirement(ROLLOUT_HASH_LABEL, "In", (stable,))
+    stable_pods = LabelSelector(match_expressions=(has_stable_hash,))
+    term = PodAffinityTerm(HOSTNAME, stable_pods, (item.namespace,))
     affinity = template.spec.affinity or Affinity()
     terms = affinity.pod_anti_affinity or PodAffinity()
-    if apart.preferred is not None:
-        weighted = WeightedPodAffinityTerm(apart.preferred.weight, term)
+    if anti_affinity.preferred is not None:
+        weighted = WeightedPodAffinityTerm(anti_affinity.preferred.weight, term)
         terms = replace(terms, preferred=(*terms.preferred, weighted))
-    elif apart.required is not None:
+    elif anti_affinity.required is not None:
         terms = replace(terms, required=(*terms.required, term))
     spec = replace(template.spec, affinity=replace(affinity, pod_anti_affinity=terms))
     return PodTemplate(metadata=metadata, spec=spec)
@@ -59,18 +66,19 @@ def comparable(template: PodTemplate, item: ArgoRollout) -> PodTemplate:
     amounts, but only in the ReplicaSet.
     """
     template = template_defaults(template)
-    roles = _role_metadata(item)
-    added = {ROLLOUT_HASH_LABEL}.union(*({*role.labels, *role.annotations} for role in roles))
+    added_keys = {ROLLOUT_HASH_LABEL}
+    for role_metadata in _role_metadata(item):
+        added_keys.update(role_metadata.labels, role_metadata.annotations)
     metadata = ObjectMeta(
-        labels={k: v for k, v in template.metadata.labels.items() if k not in added},
-        annotations={k: v for k, v in template.metadata.annotations.items() if k not in added},
+        labels={k: v for k, v in template.metadata.labels.items() if k not in added_keys},
+        annotations={k: v for k, v in template.metadata.annotations.items() if k not in added_keys},
     )
     spec = template.spec
     affinity = spec.affinity or Affinity()
     terms = affinity.pod_anti_affinity or PodAffinity()
     terms = PodAffinity(
-        tuple(term for term in terms.required if not _is_added(term)),
-        tuple(term for term in terms.preferred if not _is_added(term.pod_affinity_term)),
+        tuple(term for term in terms.required if not _is_added_by_argo(term)),
+        tuple(term for term in terms.preferred if not _is_added_by_argo(term.pod_affinity_term)),
     )
     spec = replace(
         spec,
@@ -91,16 +99,18 @@ def _role_metadata(item: ArgoRollout) -> tuple[ObjectMeta, ObjectMeta]:
     return new or ObjectMeta(), stable or ObjectMeta()
 
 
-def _is_added(term: PodAffinityTerm) -> bool:
+def _is_added_by_argo(term: PodAffinityTerm) -> bool:
+    """Whether this is the anti-affinity term that Argo Rollouts adds against stable pods."""
     rules = term.label_selector.match_expressions if term.label_selector is not None else ()
     return any(rule.key == ROLLOUT_HASH_LABEL and rule.operator == "In" for rule in rules)
 
 
 def _with_canonical_amounts(container: Container) -> Container:
-    stated = container.resources
+    """Return the container with its amounts as the API server writes them: "0.5" as "500m"."""
+    written = container.resources
     resources = replace(
-        stated,
-        requests={name: canonical_quantity(amount) for name, amount in stated.requests.items()},
-        limits={name: canonical_quantity(amount) for name, amount in stated.limits.items()},
+        written,
+        requests={name: canonical_quantity(amount) for name, amount in written.requests.items()},
+        limits={name: canonical_quantity(amount) for name, amount in written.limits.items()},
     )
     return replace(container, resources=resources)
