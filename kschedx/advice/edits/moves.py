@@ -1,4 +1,10 @@
-"""Edits that get other pods out of the way, by moving them or holding them back."""
+"""Edits that get other pods out of the way, by moving them or holding them back.
+
+An edit is one change that a fix proposes: it can be applied to the modelled cluster, and gives the
+user's commands as a `Step`. `MovePod` evicts a running pod, so that a Pending pod gets its room.
+`HoldPods` and `HoldNewPods` keep other workloads from taking the room that a rollout or a pod
+needs. A `Row` is one labelled line of the answer, such as "Harm: restarts web-0".
+"""
 
 import shlex
 import zlib
@@ -40,12 +46,15 @@ from kschedx.model.ecosystem.gates import GATES
 
 # The edit that moves a running pod to another node, and its commands.
 
-_MARK: Final = "kschedx.io/move"
-"""The label by which kubectl drain selects the one pod."""
+_MOVE_LABEL: Final = "kschedx.io/move"
+"""The label that is put on the pod to move, so that `kubectl drain` evicts only that pod."""
 
 
 class MovePod(Edit):
-    """An edit that evicts one pod while its node is cordoned, so that it is recreated elsewhere."""
+    """An edit that evicts one pod while its node is cordoned, so that it is recreated elsewhere.
+
+    A fix may consist of several moves, whose commands run one after the other.
+    """
 
     code: ClassVar[str] = "move-pods"
     usual_kind: ClassVar[RemedyKind] = RemedyKind.MOVE_POD
@@ -54,17 +63,27 @@ class MovePod(Edit):
     pod: str
     """The pod, as "namespace/name"."""
     node: str
+    """The node that the pod leaves."""
     place: str
-    """The node that the replacement gets in the replay."""
+    """The node that the pod's replacement gets when the scheduler is replayed."""
     price: Price
+    """How much the move disrupts the pod's workload."""
     also_cordons: tuple[str, ...] = ()
-    """The nodes that later moves free. The replacement must not go there either."""
+    """The other nodes that the fix is freeing. The replacement must not go there either."""
     uncordons: tuple[str, ...] = ()
-    """The nodes that no later move needs cordoned. After the last, all that the plan cordons."""
+    """The nodes to uncordon after this move, because no later move needs them cordoned.
+
+    For the last move, these are all the nodes that the fix has cordoned.
+    """
     is_first: bool = True
+    """Whether this is the first move of its fix."""
     is_last: bool = True
+    """Whether this is the last move of its fix."""
     awaits_ready: bool = False
-    """Whether a later move takes another pod of its workload, which must be Ready again by then."""
+    """Whether to wait until the replacement is Ready, and not only until it has a node.
+
+    That is needed if a later move evicts another pod of the same workload.
+    """
 
     @property
     def ask(self) -> str:
@@ -77,8 +96,10 @@ class MovePod(Edit):
     def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
         moves = self, *others
         nodes = join_few_names(list(dict.fromkeys(move.node for move in moves)))
-        if (count := len(_by_workload(moves, wording))) > 1:  # the Harm rows name them
-            return f"move {len(moves)} pods of {count} workloads off {nodes}"
+        workload_count = len(_group_by_workload(moves, wording))
+        if workload_count > 1:
+            # A count is enough here, because the Harm rows name the workloads.
+            return f"move {len(moves)} pods of {workload_count} workloads off {nodes}"
         return f"move {wording.pods(move.pod for move in moves)} off {nodes}"
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
@@ -86,83 +107,102 @@ class MovePod(Edit):
         return cluster.without_pods([self.pod]).with_objects([pod.with_spec(node_name=self.place)])
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
-        """Return the commands.
+        """Return the commands that evict the pod and wait for its replacement.
 
-        An eviction waits for the pod's budget, which a deletion would not.
+        `pod` is the pod that needs the room. The commands use `kubectl drain`, because an eviction
+        respects the PodDisruptionBudget, which a deletion would not.
         """
         moved = cluster.snapshot.all(Pod)[self.pod]
-        mark = f"{_MARK}={zlib.crc32(self.pod.encode()):08x}"
-        has_data = any(volume.empty_dir is not None for volume in moved.spec.volumes)
-        timeout = f"--timeout={10 + (moved.spec.termination_grace_period_seconds or 0) // 60}m"
-        delete_data = ["--delete-emptydir-data"] if has_data else []
-        options = f"--pod-selector={mark}", timeout, *delete_data
-        # A pod has more labels than its template, such as its zone.
-        owner = template_owner(moved, cluster.snapshot)
-        labels = (owner.template.metadata.labels if owner else None) or moved.labels
-        siblings = ",".join(map("=".join, sorted(labels.items() & moved.labels.items())))
-        # The wait is for the replacement, so it leaves out the pods that would never end it.
-        late = {
-            f"metadata.name!={each.name}"
-            for each in (pod, *pods_in_namespace(cluster.snapshot, moved.namespace))
-            if not (each.ready if self.awaits_ready else each.spec.node_name)
-            and not (each.terminal or each.key == self.pod)
-            and labels.items() <= each.labels.items()
-        }
-        fields = ",".join(["status.phase!=Failed", "status.phase!=Succeeded", *sorted(late)])
-        state = "--for=jsonpath={.spec.nodeName}", "--timeout=2m"
-        if self.awaits_ready:
-            state = "--for=condition=Ready", "--timeout=10m"
-        commands = [
-            *([] if self.is_first else [IF_LAST_SUCCEEDED]),
-            *([kubectl("cordon", *self.also_cordons)] if self.also_cordons else ()),
-            kubectl("label", "pod", moved.name, "-n", moved.namespace, mark, "--overwrite"),
-            kubectl("drain", self.node, *options),
-            "sleep 5",  # until the controller has created the replacement
-            kubectl(
-                "wait",
-                "pod",
-                "-n",
-                moved.namespace,
-                "-l",
-                siblings,
-                f"--field-selector={fields}",
-                *state,
-            ),
-        ]
-        command = join_commands(commands if siblings else commands[:-1])
+        commands: list[str] = []
+        if not self.is_first:
+            commands.append(IF_LAST_SUCCEEDED)
+        if self.also_cordons:
+            commands.append(kubectl("cordon", *self.also_cordons))
+        commands.extend(self._eviction_commands(moved))
+        commands.append("sleep 5")  # until the controller has created the replacement
+        commands.extend(self._wait_commands(moved, pod, cluster))
+
+        command = join_commands(commands)
         if self.uncordons and self.is_last:
             command = with_cleanup(command, kubectl("uncordon", *self.uncordons))
         elif self.uncordons:
-            # A waiting pod may be in a backoff of 10 s, and the next replacement must come later.
+            # A waiting pod may be in a scheduler backoff of 10 s. It must get the freed room
+            # before the replacement of the next moved pod can take it.
             command = join_commands([command, kubectl("uncordon", *self.uncordons), "sleep 15"])
         return Step(self.code, self.message, command=command)
 
+    def _eviction_commands(self, moved: Pod) -> list[str]:
+        """Return the commands that label the pod, and drain only that pod from its node."""
+        mark = f"{_MOVE_LABEL}={zlib.crc32(self.pod.encode()):08x}"
+        grace_minutes = (moved.spec.termination_grace_period_seconds or 0) // 60
+        options = [f"--pod-selector={mark}", f"--timeout={10 + grace_minutes}m"]
+        if any(volume.empty_dir is not None for volume in moved.spec.volumes):
+            options.append("--delete-emptydir-data")
+        return [
+            kubectl("label", "pod", moved.name, "-n", moved.namespace, mark, "--overwrite"),
+            kubectl("drain", self.node, *options),
+        ]
+
+    def _wait_commands(self, moved: Pod, waiting_pod: Pod, cluster: ClusterView) -> list[str]:
+        """Return the command that waits for the replacement; none if no label can select it."""
+        # The template's labels are used, because a pod may have more, such as its zone.
+        owner = template_owner(moved, cluster.snapshot)
+        labels = (owner.template.metadata.labels if owner else None) or moved.labels
+        selector = ",".join(map("=".join, sorted(labels.items() & moved.labels.items())))
+        if not selector:
+            return []
+
+        # The labels also select the other replicas. Leave out those that do not meet the
+        # condition now, since they could keep the wait from ever ending.
+        exclusions: set[str] = set()
+        for other in (waiting_pod, *pods_in_namespace(cluster.snapshot, moved.namespace)):
+            meets_condition = other.ready if self.awaits_ready else bool(other.spec.node_name)
+            if meets_condition or other.terminal or other.key == self.pod:
+                continue
+            if labels.items() <= other.labels.items():
+                exclusions.add(f"metadata.name!={other.name}")
+        fields = ",".join(["status.phase!=Failed", "status.phase!=Succeeded", *sorted(exclusions)])
+
+        if self.awaits_ready:
+            condition = "--for=condition=Ready", "--timeout=10m"
+        else:
+            condition = "--for=jsonpath={.spec.nodeName}", "--timeout=2m"
+        selection = "-n", moved.namespace, "-l", selector, f"--field-selector={fields}"
+        return [kubectl("wait", "pod", *selection, *condition)]
+
 
 def moved_pods(edits: Edits) -> list[str]:
-    """Return the running pods that these edits evict or stop."""
+    """Return the running pods that these edits evict or stop, as "namespace/name"."""
     return [*(edit.pod for edit in edits if isinstance(edit, MovePod)), *held_pods(edits)]
 
 
 def held_pods(edits: Edits) -> list[str]:
-    """Return the running pods that these edits stop."""
+    """Return the running pods that the `HoldPods` edits stop, as "namespace/name"."""
     return [key for edit in edits if isinstance(edit, HoldPods) for key in edit.running]
 
 
 def move_rows(edits: Edits, wording: Wording) -> Iterator[Row]:
-    """Yield what the moves among these edits cost each workload, the worst first."""
+    """Yield rows on what the moves among these edits cost each workload, the worst first."""
     moves = [edit for edit in edits if isinstance(edit, MovePod)]
     worst_first = sorted(moves, key=lambda move: -move.price)
-    for workload, own in _by_workload(worst_first, wording).items():
-        yield from _workload_rows(workload, own, wording)
+    for workload, workload_moves in _group_by_workload(worst_first, wording).items():
+        yield from _workload_rows(workload, workload_moves, wording)
     snapshot = wording.cluster.snapshot
-    if keys := [m.pod for m in moves if own_empty_dirs(snapshot.all(Pod)[m.pod], snapshot)]:
-        yield Row(Label.HARM, f"loses the emptyDir data of {wording.pods(keys)}")
+    pods_with_data = [
+        move.pod for move in moves if own_empty_dirs(snapshot.all(Pod)[move.pod], snapshot)
+    ]
+    if pods_with_data:
+        yield Row(Label.HARM, f"loses the emptyDir data of {wording.pods(pods_with_data)}")
     for move in moves:
-        how = f"{wording.name(move.pod)} is evicted while {move.node} is cordoned"
-        yield Row(Label.NOTE, f"{how}, and its replacement fits {move.place}", is_detail=True)
+        yield Row(
+            Label.NOTE,
+            f"{wording.name(move.pod)} is evicted while {move.node} is cordoned, "
+            f"and its replacement fits {move.place}",
+            is_detail=True,
+        )
 
 
-def _by_workload(moves: Iterable[MovePod], wording: Wording) -> dict[str, list[MovePod]]:
+def _group_by_workload(moves: Iterable[MovePod], wording: Wording) -> dict[str, list[MovePod]]:
     snapshot = wording.cluster.snapshot
     groups = dict[str, list[MovePod]]()
     for move in moves:
@@ -172,7 +212,10 @@ def _by_workload(moves: Iterable[MovePod], wording: Wording) -> dict[str, list[M
 
 
 def _workload_rows(workload: str, moves: Sequence[MovePod], wording: Wording) -> Iterator[Row]:
-    """Yield what one workload loses. Its pods move one at a time."""
+    """Yield rows on what one workload loses through its `moves`, which are sorted worst first.
+
+    The pods move one at a time, so the workload lacks at most one Ready pod at any moment.
+    """
     pods = [wording.cluster.snapshot.all(Pod)[move.pod] for move in moves]
     price = moves[0].price
     ready = count_ready(pods[0], wording.cluster)
@@ -182,9 +225,9 @@ def _workload_rows(workload: str, moves: Sequence[MovePod], wording: Wording) ->
         failed = format_count(len(pods), "failed pod")
         yield Row(Label.HARM, f"{workload} loses {work}, and counts {failed}")
     elif price is Price.DOWNTIME:
-        yield Dip(workload, 1, 0).row
+        yield Dip(workload, before=1, lowest=0).row
     elif any(pod.ready for pod in pods):
-        yield Dip(workload, ready, ready - 1, has_more=True).row
+        yield Dip(workload, before=ready, lowest=ready - 1, has_more=True).row
     elif price is Price.RESTART:
         yield Row(Label.HARM, f"restarts {wording.pods(pod.key for pod in pods)}")
 
@@ -193,9 +236,10 @@ def _workload_rows(workload: str, moves: Sequence[MovePod], wording: Wording) ->
 
 
 class HoldPods(Edit):
-    """An edit that holds back other pending pods until the rollout is done.
+    """An edit that holds back other pods that compete for room, until the rollout is done.
 
-    A pod cannot be suspended. Its Job is suspended, its workload is scaled down, or it is deleted.
+    Kubernetes cannot suspend a pod. So the user suspends its Job or scales its workload down, or
+    deletes the pod if it has no controller.
     """
 
     code: ClassVar[str] = "hold-pods"
@@ -204,9 +248,11 @@ class HoldPods(Edit):
     pods: tuple[str, ...]
     """The pods to suspend, as "namespace/name"."""
     gates: bool = True
+    """Whether the message also suggests a scheduling gate, which not every scheduler supports."""
     running: tuple[str, ...] = ()
-    """Those of `pods` that have a node already, and so must be stopped."""
+    """The keys in `pods` whose pods already have a node, and so must be stopped."""
     until: str = "the rollout is done"
+    """When the hold may end, as a clause that follows "until"."""
 
     @property
     def ask(self) -> str:
@@ -214,7 +260,7 @@ class HoldPods(Edit):
 
     @property
     def message(self) -> str:
-        """The instruction. A gate cannot be added to an existing pod, so that is recreated."""
+        """The instruction. A gate cannot be added to an existing pod, so it says "recreate"."""
         them = inflect(len(self.pods), "it", "them")
         gate = f", or recreate {them} with a scheduling gate" if self.gates else ""
         return f"suspend {join_names(self.pods)} until {self.until}{gate}"
@@ -223,9 +269,10 @@ class HoldPods(Edit):
         return f"{join_names(self._actions(wording))} until {self.until}"
 
     def _holds(self, cluster: ClusterView) -> list["_Hold"]:
-        pods = map(cluster.snapshot.all(Pod).__getitem__, self.pods)
-        one_each = {(pod.namespace, pod.metadata.controller or pod.name): pod for pod in pods}
-        return [_Hold(pod, self.running, cluster) for pod in one_each.values()]
+        """Return one hold for each controller of the pods, and for each pod that has none."""
+        pods = (cluster.snapshot.all(Pod)[key] for key in self.pods)
+        pod_by_owner = {(pod.namespace, pod.metadata.controller or pod.name): pod for pod in pods}
+        return [_Hold(pod, self.running, cluster) for pod in pod_by_owner.values()]
 
     def _actions(self, wording: Wording) -> list[str]:
         """Return what the user does to hold back the pods, once for each of their workloads."""
@@ -233,14 +280,19 @@ class HoldPods(Edit):
 
     def rows(self, wording: Wording) -> Iterator[Row]:
         holds = self._holds(wording.cluster)
-        yield from (row for hold in holds for row in hold.harm_rows(wording))
+        for hold in holds:
+            yield from hold.harm_rows(wording)
         yield from dict.fromkeys(
             row for hold in holds for row in hold.change(wording.namespace).rows
         )
         yield Row(Label.ASK, inflect(len(self._actions(wording)), "its owner", "their owners"))
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
-        """Return the step. Its command holds the pods that nothing would bring back."""
+        """Return the step with the commands that hold back the pods.
+
+        If no safe way is known for one of the workloads, the step only has a command with which the
+        user can check that the pods are gone.
+        """
         holds = self._holds(cluster)
         changes = [hold.change(pod.namespace) for hold in holds]
         if all(change.is_known for change in changes):
@@ -261,137 +313,169 @@ class HoldPods(Edit):
         owner = pod.metadata.controller
         kind = workload_kind(owner)
         if kind.has_ordinals:
-            pods = sorted(replicas(pod, cluster), key=lambda each: ordinal_of(each) or 0)
-            waiting = [not each.spec.node_name for each in pods]
-            return waiting == sorted(waiting)
+            # A StatefulSet removes its highest ordinals first, so the waiting pods must come last.
+            pods = sorted(replicas(pod, cluster), key=lambda replica: ordinal_of(replica) or 0)
+            is_waiting = [not replica.spec.node_name for replica in pods]
+            return is_waiting == sorted(is_waiting)
         scales_down = kind.recreates_deleted_pods and not kind.one_per_node
         return owner is None or kind.runs_to_completion or scales_down
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
-        """Return the cluster with the pods' schedulerName cleared, so that they stay pending."""
-        pods = map(cluster.snapshot.all(Pod).__getitem__, self.pods)
-        waiting = (
-            replace(pod.as_replacement(), metadata=pod.metadata) if pod.spec.node_name else pod
-            for pod in pods
-        )
-        return cluster.with_objects(pod.with_spec(scheduler_name="") for pod in waiting)
+        """Return the cluster in which the held pods have no node, and get none.
+
+        Their schedulerName is cleared, so that no scheduler takes them.
+        """
+        held = []
+        for key in self.pods:
+            pod = cluster.snapshot.all(Pod)[key]
+            if pod.spec.node_name:
+                pod = replace(pod.as_replacement(), metadata=pod.metadata)
+            held.append(pod.with_spec(scheduler_name=""))
+        return cluster.with_objects(held)
 
 
-class _Change(Record):
-    """A command or an edit for git, with a note on how to take it back."""
+class _Instructions(Record):
+    """How to hold back the pods of one workload; empty if no safe way is known."""
 
     command: str = ""
+    """The command to run; empty if a deploy tool or an autoscaler would revert it."""
     rows: tuple[Row, ...] = ()
+    """A note on how to end the hold, and a diff of the manifest if there is no command."""
 
     @property
     def is_known(self) -> bool:
+        """Whether there is a command or a diff."""
         return bool(self.command) or any(row.lines for row in self.rows)
 
 
 class _Hold(Record):
-    """The part of a hold that concerns the workload of one pod."""
+    """The part of a `HoldPods` edit that concerns one workload, or one pod without a controller."""
 
     pod: Pod
+    """One of the workload's pods to hold back."""
     running: tuple[str, ...]
+    """The keys of the held pods that have a node, in all workloads."""
     cluster: ClusterView
 
     @property
-    def _item(self) -> Object:
+    def _workload_or_pod(self) -> Object:
+        """The workload that has the pod's template, or the pod itself if there is none."""
         return template_owner(self.pod, self.cluster.snapshot) or self.pod
 
     @property
-    def _job(self) -> str:
+    def _job_name(self) -> str:
         """The name of the pod's Job; empty if it has none."""
         owner = self.pod.metadata.controller
         return owner.name if owner and workload_kind(owner).runs_to_completion else ""
 
     @property
-    def _count(self) -> int:
+    def _removed_pod_count(self) -> int:
         """The number of pods by which the workload shrinks."""
         pods = replicas(self.pod, self.cluster)
-        return sum(not each.spec.node_name or each.key in self.running for each in pods)
+        return sum(not pod.spec.node_name or pod.key in self.running for pod in pods)
 
     def action(self, wording: Wording) -> str:
+        """Return what the user does, such as "suspend Job backup"."""
         pod = self.pod
-        item = self._item
+        workload = self._workload_or_pod
         if pod.metadata.controller is None:
             return f"remove pod {wording.name(pod.key)}"
-        if self._job:
-            return f"suspend Job {wording.name(f'{pod.namespace}/{self._job}')}"
+        if self._job_name:
+            return f"suspend Job {wording.name(f'{pod.namespace}/{self._job_name}')}"
         name = workload_name(pod, self.cluster.snapshot, wording.namespace)
-        if not isinstance(item, Scalable):
-            return f"scale {name} down by {format_count(self._count, 'pod')}"
-        fewer = format_count(max(0, item.replicas - self._count), "replica")
-        return f"scale {name} from {item.replicas} to {fewer}"
+        if not isinstance(workload, Scalable):
+            return f"scale {name} down by {format_count(self._removed_pod_count, 'pod')}"
+        new_replicas = format_count(max(0, workload.replicas - self._removed_pod_count), "replica")
+        return f"scale {name} from {workload.replicas} to {new_replicas}"
 
     def harm_rows(self, wording: Wording) -> Iterator[Row]:
+        """Yield rows on the running pods that the hold stops, and on the work that they lose."""
         if self.pod.metadata.controller is None:
             return
-        placed = [each for each in replicas(self.pod, self.cluster) if each.spec.node_name]
-        stopped = [each for each in placed if self._job or each.key in self.running]
+        placed = [pod for pod in replicas(self.pod, self.cluster) if pod.spec.node_name]
+        # Suspending a Job deletes all its active pods.
+        stopped = [pod for pod in placed if self._job_name or pod.key in self.running]
         name = workload_name(self.pod, self.cluster.snapshot, wording.namespace)
         if stopped:
             yield Row(Label.HARM, f"stops {format_count(len(stopped), 'running pod')} of {name}")
-        if stopped and len(stopped) == len(placed) and not self._job:
+        if stopped and len(stopped) == len(placed) and not self._job_name:
             yield Row(Label.HARM, f"{name} is down until you scale it up again")
-        if seconds := max((work_seconds(each, self.cluster) for each in stopped), default=0):
+        if seconds := max((work_seconds(pod, self.cluster) for pod in stopped), default=0):
             yield Row(Label.HARM, f"loses {format_roughly(seconds)} of its work")
 
-    def change(self, namespace: str) -> _Change:
-        """Return how to remove the pods; nothing if a queue or an operator would undo that."""
+    def change(self, namespace: str) -> _Instructions:
+        """Return how to remove the pods; an empty change if a queue or an operator would undo it.
+
+        Names in the rows omit `namespace`.
+        """
         pod = self.pod
-        item = self._item
+        workload = self._workload_or_pod
         snapshot = self.cluster.snapshot
         name = workload_name(pod, snapshot, namespace)
-        is_queued = any(gate.queue_label in item.metadata.labels for gate in GATES.values())
+        is_queued = any(gate.queue_label in workload.metadata.labels for gate in GATES.values())
         if is_queued or operator_of_pod(pod, snapshot):
-            return _Change()
+            return _Instructions()
         if pod.metadata.controller is None:
-            return self._removal()
-        if self._job:
+            return self._save_and_delete_pod()
+        if self._job_name:
             patch = '{"spec":{"suspend":true}}'
-            command = kubectl("patch", f"job/{self._job}", "-n", pod.namespace, "-p", patch)
+            command = kubectl("patch", f"job/{self._job_name}", "-n", pod.namespace, "-p", patch)
             diff = field_diff(name, "spec.suspend", None, after=True)
-            return self._lasting(command, diff, "set suspend to false, or the Job never ends")
-        if not isinstance(item, Scalable) or item.metadata.controller:
-            return _Change()
-        fewer = max(0, item.replicas - self._count)
-        if scaler := scaler_of(ObjectIdentity.of(item), snapshot):  # its limits cannot be 0
-            return _Change("", scaler_edit(scaler, fewer, snapshot).rows if fewer else ())
-        target = f"{item.kind.lower()}/{item.name}", "-n", item.namespace
-        command = kubectl("scale", *target, f"--replicas={fewer}")
-        diff = field_diff(name, "spec.replicas", item.replicas, fewer)
-        return self._lasting(command, diff, f"scale {item.name} back to {item.replicas}")
+            return self._command_or_diff(
+                command, diff, "set suspend to false, or the Job never ends"
+            )
+        if not isinstance(workload, Scalable) or workload.metadata.controller:
+            return _Instructions()
+        new_replicas = max(0, workload.replicas - self._removed_pod_count)
+        if scaler := scaler_of(ObjectIdentity.of(workload), snapshot):
+            # The autoscaler would undo `kubectl scale`, so its limits change. They cannot be 0.
+            return _Instructions(
+                rows=scaler_edit(scaler, new_replicas, snapshot).rows if new_replicas else ()
+            )
+        target = f"{workload.kind.lower()}/{workload.name}", "-n", workload.namespace
+        command = kubectl("scale", *target, f"--replicas={new_replicas}")
+        diff = field_diff(name, "spec.replicas", workload.replicas, new_replicas)
+        return self._command_or_diff(
+            command, diff, f"scale {workload.name} back to {workload.replicas}"
+        )
 
-    def _lasting(self, command: str, diff: Diff, afterwards: str) -> _Change:
+    def _command_or_diff(self, command: str, diff: Diff, afterwards: str) -> _Instructions:
+        """Return the change as `command`, or as `diff` if a deploy tool would revert the command.
+
+        `afterwards` tells the user how to end the hold.
+        """
         note = Row(Label.NOTE, f"afterwards, {afterwards}")
-        source = managed_by(self._item, self.cluster.snapshot)
+        source = managed_by(self._workload_or_pod, self.cluster.snapshot)
         if source and source.reverts:
-            return _Change("", (note, source_row(source), diff.row))
-        return _Change(command, (note,))
+            return _Instructions(rows=(note, source_row(source), diff.row))
+        return _Instructions(command, (note,))
 
-    def _removal(self) -> _Change:
-        """Save and delete a bare pod. A second run stops before it would empty the file."""
+    def _save_and_delete_pod(self) -> _Instructions:
+        """Return the commands that save a pod without a controller to a file, and delete the pod.
+
+        They first check that the pod still waits, so that a second run does not empty the file.
+        """
         pod = self.pod
         snapshot = self.cluster.snapshot
         source = managed_by(pod, snapshot)
         file = f"saved-{pod.namespace}.{pod.name}.json"
         if not recreatable(ObjectIdentity.of(pod), pod, snapshot) or (source and source.reverts):
-            return _Change()
+            return _Instructions()
         save = kubectl("get", "pod", pod.name, "-n", pod.namespace, "-o", "json")
         steps = still_waits(pod), f"{save} > {shlex.quote(file)}", delete_command([pod.key])
         note = Row(Label.NOTE, f"afterwards, create it again from {file}")
-        return _Change(join_commands(steps), (note,)) if "/" not in file else _Change()
+        return _Instructions(join_commands(steps), (note,)) if "/" not in file else _Instructions()
 
 
 def replicas(pod: Pod, cluster: ClusterView) -> Iterator[Pod]:
     """Yield the active pods of the pod's controller, including the pod itself."""
-    for each in cluster.snapshot.all(Pod).values():
-        same = (
-            each.namespace == pod.namespace and each.metadata.controller == pod.metadata.controller
+    for other in cluster.snapshot.all(Pod).values():
+        has_same_controller = (
+            other.namespace == pod.namespace
+            and other.metadata.controller == pod.metadata.controller
         )
-        if same and not (each.terminal or each.terminating):
-            yield each
+        if has_same_controller and not (other.terminal or other.terminating):
+            yield other
 
 
 class HoldNewPods(KeyedEdit):

@@ -1,4 +1,9 @@
-"""Edits of existing nodes."""
+"""Edits of existing nodes: uncordon them, remove a taint, add a label, or raise maxPods.
+
+An edit is one change that a fix for a Pending pod proposes. Each class here can apply its change to
+the modelled cluster, describe it in words, and give the user's command as a `Step`. `Edit` in
+`edit.py` documents the attributes and methods that the classes override.
+"""
 
 import math
 from collections.abc import Iterator, Sequence
@@ -35,7 +40,10 @@ _MAX_NAMED_NODES: Final = 3
 
 
 _MAX_PODS_STEP: Final = 10
-"""Each change of maxPods restarts the kubelet, so it should leave room for a few more pods."""
+"""A new maxPods is a multiple of this number.
+
+Each change restarts the kubelet, so it should leave room for a few more pods.
+"""
 _WHERE_MAX_PODS_IS: Final = (
     "set it in the kubelet's --config file, such as /var/lib/kubelet/config.yaml, "
     "or in the flag --max-pods if the kubelet has that"
@@ -58,6 +66,7 @@ class NodeEdit(Edit):
         raise NotImplementedError
 
     def command(self) -> str:
+        """Return the kubectl command that makes the edit."""
         raise NotImplementedError
 
     def can_be_made_in(self, cluster: ClusterView) -> bool:
@@ -85,7 +94,7 @@ class Uncordon(NodeEdit):
         return f"uncordon {self.node}"
 
     def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
-        return f"uncordon {join_few_names([each.node for each in (self, *others)])}"
+        return f"uncordon {join_few_names([edit.node for edit in (self, *others)])}"
 
     def rows(self, wording: Wording) -> Iterator[Row]:
         yield from super().rows(wording)
@@ -114,7 +123,7 @@ class RemoveTaint(NodeEdit):
     def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
         if any(other.node != self.node for other in others):
             return ""
-        taints = noun_and_names("taint", [str(each.taint) for each in (self, *others)])
+        taints = noun_and_names("taint", [str(edit.taint) for edit in (self, *others)])
         return f"remove the {taints} from {self.node}"
 
     def apply_to_node(self, node: Node) -> Node:
@@ -141,12 +150,13 @@ class LabelNode(NodeEdit):
         return f"label {self.node} {self.key}={self.value}"
 
     def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
-        if others and all((other.key, other.value) == (self.key, self.value) for other in others):
-            nodes = join_names([each.node for each in (self, *others)])
+        is_one_label = all((other.key, other.value) == (self.key, self.value) for other in others)
+        if others and is_one_label:
+            nodes = join_names([edit.node for edit in (self, *others)])
             return f"label {nodes} with {self.key}={self.value}"
         if any(other.node != self.node for other in others):
             return ""
-        labels = join_names([f"{each.key}={each.value}" for each in (self, *others)])
+        labels = join_names([f"{edit.key}={edit.value}" for edit in (self, *others)])
         return f"label {self.node} with {labels}"
 
     def rows(self, wording: Wording) -> Iterator[Row]:
@@ -196,6 +206,7 @@ class RaiseMaxPods(NodeEdit):
         return node.with_capacity(PODS, format_exact(PODS, self.after))
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
+        """Return a step without a command, because kubectl cannot configure a kubelet."""
         patch = ({"op": "add", "path": "/maxPods", "value": self.after},)
         return Step(self.code, self.message, ObjectIdentity(KUBELET, "", self.node), patch)
 
@@ -217,7 +228,7 @@ class LabelNodes(Edit):
     def message(self) -> str:
         nodes = [node for node, _ in self.values]
         named = join_names(nodes) if len(nodes) <= _MAX_NAMED_NODES else f"{len(nodes)} nodes"
-        values = " or ".join(self._by_value())
+        values = " or ".join(self._nodes_by_value())
         return f"label {named} {self.key}={values} (copied from {self.source or 'name'})"
 
     def describe(self, wording: Wording) -> str:
@@ -225,7 +236,8 @@ class LabelNodes(Edit):
         source = f"the label {self.source}" if self.source else "its name"
         return f"give {nodes} the label {self.key}, with the value of {source}"
 
-    def _by_value(self) -> dict[str, list[str]]:
+    def _nodes_by_value(self) -> dict[str, list[str]]:
+        """Return the names of the nodes to label, grouped by the value that they get."""
         nodes: dict[str, list[str]] = {}
         for node, value in self.values:
             nodes.setdefault(value, []).append(node)
@@ -238,19 +250,27 @@ class LabelNodes(Edit):
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         commands = []
-        for value, nodes in self._by_value().items():
-            of = f"{self.source}={value},"
-            which = nodes if len(nodes) <= _MAX_NAMED_NODES else ("-l", f"{of}!{self.key}")
-            commands.append(kubectl("label", "nodes", *which, f"{self.key}={value}"))
+        for value, nodes in self._nodes_by_value().items():
+            if len(nodes) <= _MAX_NAMED_NODES:
+                selection = nodes
+            else:
+                selection = ["-l", f"{self.source}={value},!{self.key}"]
+            commands.append(kubectl("label", "nodes", *selection, f"{self.key}={value}"))
         return Step(self.code, self.message, command=join_commands(commands))
 
 
 def can_set_label(key: str, value: str, cluster: ClusterView) -> bool:
-    """Return whether a user can give this label to a worker node that does not have it."""
+    """Return whether a user can give this label to a worker node that does not have it.
+
+    The label must be valid. It must not identify one particular node, as a hostname does, or mark
+    the control plane or a kind of node that only the cloud provider creates.
+    """
     if key.endswith(PER_NODE_SUFFIXES) or key in CONTROL_PLANE or (key, value) in MADE_BY_PROVIDER:
         return False
     nodes = [node.node for node in cluster.nodes.values() if key in node.labels]
-    # If no node has the value, for example because that node is gone, any node with the key tells.
-    example = next((node for node in nodes if node.labels[key] == value), next(iter(nodes), None))
-    per_node = example is not None and is_per_node_label(key, example, cluster.snapshot)
-    return is_label(key, value) and not per_node
+    example = next((node for node in nodes if node.labels[key] == value), None)
+    if example is None and nodes:
+        # The node with this value may be gone. Any node with the key shows how the key is used.
+        example = nodes[0]
+    is_per_node = example is not None and is_per_node_label(key, example, cluster.snapshot)
+    return is_label(key, value) and not is_per_node

@@ -1,4 +1,10 @@
-"""The names by which all code refers to the edits of devices without importing them."""
+"""References to the edit classes in `devices.py` that do not import that module.
+
+Most clusters do not use Dynamic Resource Allocation, and skipping the import makes kschedx start
+faster. Code can still recognize such an edit, which is one change that a fix proposes:
+
+    isinstance(edit, DELETE_DEVICE_CLAIM.if_loaded)
+"""
 
 from __future__ import annotations
 
@@ -10,10 +16,14 @@ if TYPE_CHECKING:
     from kschedx.advice.edits import devices
 
 
-def _edit(name: str) -> DeferredClass[Any]:
+def _lazy_class(name: str) -> DeferredClass[Any]:
     return DeferredClass(f"kschedx.advice.edits.devices.{name}")
 
 
-DELETE_DEVICE_CLAIM: DeferredClass[devices.DeleteDeviceClaim] = _edit("DeleteDeviceClaim")
-REQUEST_FEWER_DEVICES: DeferredClass[devices.RequestFewerDevices] = _edit("RequestFewerDevices")
-TOLERATE_DEVICE_TAINT: DeferredClass[devices.TolerateDeviceTaint] = _edit("TolerateDeviceTaint")
+DELETE_DEVICE_CLAIM: DeferredClass[devices.DeleteDeviceClaim] = _lazy_class("DeleteDeviceClaim")
+REQUEST_FEWER_DEVICES: DeferredClass[devices.RequestFewerDevices] = _lazy_class(
+    "RequestFewerDevices"
+)
+TOLERATE_DEVICE_TAINT: DeferredClass[devices.TolerateDeviceTaint] = _lazy_class(
+    "TolerateDeviceTaint"
+)

@@ -1,4 +1,9 @@
-"""The edit that lowers a request of another workload than the waiting pod's."""
+"""The edit that makes room for a Pending pod by lowering a request of another workload.
+
+That workload is called the neighbour. For example, a Deployment that requests far more cpu than it
+uses is rolled out with a lower request, which frees room on its nodes. The class wraps the
+neighbour's own edits, so that they are applied to it and not to the Pending pod's workload.
+"""
 
 from collections.abc import Iterator, Sequence
 from typing import ClassVar, Self
@@ -25,15 +30,17 @@ class LowerOtherRequest(Edit):
     cost: ClassVar[Cost] = Cost.OTHER_POD
 
     owner: Owner
+    """The neighbour."""
     pod: str
     """One of the neighbour's pods, as "namespace/name"."""
     cut: LowerRequest
+    """The edit that lowers the neighbour's request."""
     strategy: SetStrategy | None = None
-    """What lets its rollout do without room for an extra pod, if there is none."""
+    """The edit that lets the neighbour roll out without room for an extra pod; None if unneeded."""
 
     @property
     def parts(self) -> Edits:
-        """The same change, as the neighbour's own edits."""
+        """The edits to apply to the neighbour."""
         return (self.cut, self.strategy) if self.strategy else (self.cut,)
 
     def pod_in(self, snapshot: Snapshot) -> Pod:
@@ -43,7 +50,7 @@ class LowerOtherRequest(Edit):
         return self.cut, self.pod_in(snapshot)
 
     def milder(self) -> list[Self]:
-        return [replace(self, cut=each) for each in self.cut.milder()]
+        return [replace(self, cut=milder_cut) for milder_cut in self.cut.milder()]
 
     @property
     def ask(self) -> str:
@@ -51,13 +58,14 @@ class LowerOtherRequest(Edit):
 
     @property
     def message(self) -> str:
-        return f"in {self.owner}, {' and '.join(each.message for each in self.parts)}"
+        return f"in {self.owner}, {' and '.join(edit.message for edit in self.parts)}"
 
     def describe(self, wording: Wording) -> str:
         name = name_owner(self.owner, wording.namespace)
         pod = self.pod_in(wording.cluster.snapshot)
         clause = self.cut.describe(replace(wording, pod=pod, source=name))
-        if pod.spec.containers[1:] or pod.spec.init_containers:  # it names only the container
+        if len(pod.spec.containers) > 1 or pod.spec.init_containers:
+            # For such a pod, the clause names the container instead of the workload.
             clause += f" in {name}"
         return f"{clause}, with maxSurge 0 and maxUnavailable 1" if self.strategy else clause
 
@@ -65,14 +73,14 @@ class LowerOtherRequest(Edit):
         yield Row(Label.ASK, f"the owner of {name_owner(self.owner, wording.namespace)}")
 
     def other_workloads(self, snapshot: Snapshot) -> Sequence[Workload]:
-        item = template_owner(self.pod_in(snapshot), snapshot)
-        assert item is not None
-        return [apply_to_workload(self.parts, item)]
+        neighbour = template_owner(self.pod_in(snapshot), snapshot)
+        assert neighbour is not None
+        return [apply_to_workload(self.parts, neighbour)]
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
-        other = self.pod_in(cluster.snapshot)
-        step = self.cut.step(other, cluster)
+        neighbour_pod = self.pod_in(cluster.snapshot)
+        step = self.cut.step(neighbour_pod, cluster)
         if self.strategy and step.target:
-            patch = *step.patch, *self.strategy.step(other, cluster).patch
+            patch = *step.patch, *self.strategy.step(neighbour_pod, cluster).patch
             return self.patch_step(step.target, patch)
         return replace(step, code=self.code, message=self.message)

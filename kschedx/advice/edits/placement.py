@@ -1,4 +1,11 @@
-"""Edits of a pod's tolerations, affinities, topology spread and use of the host's network."""
+"""Edits of the rules on where a pod may run: tolerations, selectors, affinities and spread.
+
+An edit is one change that a fix proposes, such as "tolerate the taint gpu:NoSchedule". Each class
+here changes a pod's spec in `apply_to_pod`, and its base class `PodEdit` derives the patch of the
+workload from that. `Edit` in `edit.py` documents the other members, such as `message` (the text for
+programs), `describe` (the text for people) and `proviso` (a condition that only the user can
+judge).
+"""
 
 from __future__ import annotations
 
@@ -33,11 +40,11 @@ from kschedx.model.ecosystem.taints import GPU, SPOT, TaintPurpose, purpose_of
 NODE_AFFINITY: Final = "nodeAffinity"
 POD_AFFINITY: Final = "podAffinity"
 POD_ANTI_AFFINITY: Final = "podAntiAffinity"
-_SPOT: Final = lazy_compile(r"(?ai)(?<![a-z])(spot|preemptible)(?![a-z])")
+_SPOT_WORDS: Final = lazy_compile(r"(?ai)(?<![a-z])(spot|preemptible)(?![a-z])")
 """Pattern of the words by which a taint marks nodes that the cloud may take back."""
 
 
-# Nodes
+# Edits of the rules about nodes
 
 
 def needs_devices(pod: PodView) -> bool:
@@ -46,7 +53,7 @@ def needs_devices(pod: PodView) -> bool:
 
 
 def has_other_nodes(key: str, pod: Pod, cluster: ClusterView) -> bool:
-    """Return whether the pod's selector and node affinity accept a node without this taint."""
+    """Return whether the pod's selector and node affinity accept a node without the taint `key`."""
     wanted = RequiredNodeAffinity.of(pod)
     return any(
         wanted.matches(node) and all(taint.key != key for taint in node.node.spec.taints)
@@ -71,7 +78,7 @@ class AddToleration(PodEdit):
     def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
         if not others and (purpose := self._purpose):
             return f"let {wording.workload} run on {purpose.kind} nodes, with a toleration"
-        taints = noun_and_names("taint", [str(each.taint) for each in (self, *others)])
+        taints = noun_and_names("taint", [str(edit.taint) for edit in (self, *others)])
         return f"let {wording.workload} tolerate the {taints}"
 
     @property
@@ -79,6 +86,10 @@ class AddToleration(PodEdit):
         return self._purpose.proviso if self._purpose else ""
 
     def open_proviso(self, wording: Wording) -> str:
+        """Return the proviso, unless the pod evidently belongs on the GPU nodes with this taint.
+
+        It does if it needs devices, or if it selects only nodes with the taint.
+        """
         if self._purpose is not GPU:
             return self.proviso
         pod = wording.pod
@@ -87,46 +98,55 @@ class AddToleration(PodEdit):
         return self.proviso if has_choice and not needs_devices(cluster.view(pod)) else ""
 
     def rows(self, wording: Wording) -> Iterator[Row]:
-        count = 0 if self._purpose else self._count_pods_there(wording)
+        count = 0 if self._purpose else self._count_pods_on_tainted_nodes(wording)
         for row in super().rows(wording):
+            # Asking the nodes' owner matters less if the taint's purpose is known, or if other
+            # pods of the workload tolerate it already. Only --details then shows the row.
             yield row.as_detail() if self._purpose or count else row
         if count:
             runs = inflect(count, "runs", "run")
             yield Row(Label.NOTE, f"{count} of its pods already {runs} there with that toleration")
 
-    def _count_pods_there(self, wording: Wording) -> int:
-        """Count the workload's pods that were let onto such nodes, and not just came earlier."""
+    def _count_pods_on_tainted_nodes(self, wording: Wording) -> int:
+        """Count the workload's Ready pods that tolerate the taint and run on a node with it.
+
+        A pod without the toleration does not count: it only got its node before the taint was set.
+        """
         snapshot = wording.cluster.snapshot
         nodes = wording.cluster.nodes
-        item = template_owner(wording.pod, snapshot)
-        if not isinstance(item, Workload):
+        workload = template_owner(wording.pod, snapshot)
+        if not isinstance(workload, Workload):
             return 0
-        return sum(
-            self.taint in nodes[pod.spec.node_name].node.spec.taints
-            and any(tolerates(each, self.taint) for each in pod.spec.tolerations)
-            for pod in pods_of(snapshot, item)
-            if pod.ready and pod.spec.node_name in nodes
-        )
+        count = 0
+        for pod in pods_of(snapshot, workload):
+            if not pod.ready or pod.spec.node_name not in nodes:
+                continue
+            if self.taint not in nodes[pod.spec.node_name].node.spec.taints:
+                continue
+            if any(tolerates(toleration, self.taint) for toleration in pod.spec.tolerations):
+                count += 1
+        return count
 
     @property
     def _purpose(self) -> TaintPurpose | None:
-        """The kind of node that the taint marks, if the pod's owner can judge its use."""
+        """The kind of node that the taint marks, such as spot or GPU.
+
+        It is None unless the pod's owner can judge alone whether the pod may run on such nodes.
+        """
         key = self.taint.key
         value = self.taint.value
         if self.is_spot:
             return SPOT
         if (purpose := purpose_of(key, value)) is not None and purpose.proviso:
             return purpose
-        return (
-            TaintPurpose(value, "if its images are built for them")
-            if key.endswith("/arch")
-            else None
-        )
+        if key.endswith("/arch"):
+            return TaintPurpose(value, "if its images are built for them")
+        return None
 
     @property
     def is_spot(self) -> bool:
         """Whether the taint marks nodes that the cloud may take back."""
-        return bool(_SPOT.search(str(self.taint)))
+        return bool(_SPOT_WORDS.search(str(self.taint)))
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         key = self.taint.key
@@ -151,15 +171,15 @@ class DropNodeSelector(PodEdit):
         return f"remove {self.key}={self.value} from the nodeSelector"
 
     def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
-        labels = join_names([f"{each.key}={each.value}" for each in (self, *others)])
+        labels = join_names([f"{edit.key}={edit.value}" for edit in (self, *others)])
         return f"remove {labels} from the nodeSelector of {wording.workload}"
 
     def lost_data(self, pod: Pod) -> Iterator[str]:
-        return _left_behind(pod)
+        return _describe_lost_host_data(pod)
 
     def apply_to_pod(self, pod: Pod) -> Pod:
-        left = {key: value for key, value in pod.spec.node_selector.items() if key != self.key}
-        return pod.with_spec(node_selector=left)
+        selector = {key: value for key, value in pod.spec.node_selector.items() if key != self.key}
+        return pod.with_spec(node_selector=selector)
 
 
 class AddNodeSelector(PodEdit):
@@ -222,6 +242,7 @@ class DropNodeAffinity(AffinityEdit):
     required: str
     """The requirement in words, such as "zone in (a, b)"."""
     keys: tuple[str, ...] = ()
+    """The label keys that the requirement tests."""
 
     @property
     def message(self) -> str:
@@ -231,14 +252,17 @@ class DropNodeAffinity(AffinityEdit):
         return f"remove the required node affinity of {wording.workload}"
 
     def lost_data(self, pod: Pod) -> Iterator[str]:
-        return _left_behind(pod)
+        return _describe_lost_host_data(pod)
 
     def loosen(self, affinity: Affinity) -> Affinity:
         return affinity.without_required_nodes()
 
 
-def _left_behind(pod: Pod) -> Iterator[str]:
-    """Yield a clause if the pod has files on its node, which another node lacks."""
+def _describe_lost_host_data(pod: Pod) -> Iterator[str]:
+    """Yield a warning if the pod has hostPath volumes, whose files another node would lack.
+
+    A DaemonSet's pod gets no warning, because it is meant to use the files of each node.
+    """
     names = [volume.name for volume in pod.spec.volumes if volume.host_path is not None]
     if names and not is_one_per_node(pod):
         volumes = noun_and_names("volume", names)
@@ -259,7 +283,7 @@ class WidenNodeAffinity(AffinityEdit):
         return f"also accept {self.key}={self.value} in the required node affinity"
 
     def lost_data(self, pod: Pod) -> Iterator[str]:
-        return _left_behind(pod)
+        return _describe_lost_host_data(pod)
 
     def describe(self, wording: Wording) -> str:
         return f"let the node affinity of {wording.workload} accept {self.key}={self.value} too"
@@ -268,7 +292,7 @@ class WidenNodeAffinity(AffinityEdit):
         return affinity.with_accepted_value(self.key, self.value)
 
 
-# Neighbours
+# Edits of the rules about other pods
 
 
 class DropPodAffinity(AffinityEdit):
@@ -279,7 +303,9 @@ class DropPodAffinity(AffinityEdit):
     gives_up: ClassVar[bool] = True
     topology_key: str
     selector: str
+    """The rule's label selector, as text for the user."""
     anti: bool
+    """Whether the edit removes the anti-affinity, and not the affinity."""
 
     @property
     def rule(self) -> tuple[str, ...]:
@@ -287,15 +313,16 @@ class DropPodAffinity(AffinityEdit):
 
     @property
     def message(self) -> str:
-        side, then = (
-            ("anti-affinity", "next to them") if self.anti else ("affinity", "without them")
+        kind = "anti-affinity" if self.anti else "affinity"
+        where = "next to them" if self.anti else "without them"
+        return (
+            f"remove the required {kind} to pods matching {self.selector} by {self.topology_key}, "
+            f"so that it may run {where}"
         )
-        rule = f"the required {side} to pods matching {self.selector} by {self.topology_key}"
-        return f"remove {rule}, so that it may run {then}"
 
     def describe(self, wording: Wording) -> str:
-        side = "anti-affinity" if self.anti else "affinity"
-        return f"remove the required {side} to pods with {self.selector} from {wording.workload}"
+        kind = "anti-affinity" if self.anti else "affinity"
+        return f"remove the required {kind} to pods with {self.selector} from {wording.workload}"
 
     @property
     def drawback(self) -> str:
@@ -316,7 +343,9 @@ class WidenPodAffinity(AffinityEdit):
     needs_diff: ClassVar[bool] = True
     topology_key: str
     wider: str
+    """The topology key that replaces `topology_key`."""
     selector: str
+    """The rule's label selector, as text for the user."""
 
     @property
     def rule(self) -> tuple[str, ...]:
@@ -348,6 +377,7 @@ class KeepOnOneNode(PodEdit):
     needs_diff: ClassVar[bool] = True
     drawback: ClassVar[str] = "its pods fail together with that node, and share the volume"
     labels: tuple[tuple[str, str], ...]
+    """The labels of the pods with which to share a node, as (key, value)."""
 
     @property
     def message(self) -> str:
@@ -360,13 +390,13 @@ class KeepOnOneNode(PodEdit):
     def apply_to_pod(self, pod: Pod) -> Pod:
         term = PodAffinityTerm(HOSTNAME, LabelSelector(dict(self.labels)))
         affinity = pod.spec.affinity or Affinity()
-        near = affinity.pod_affinity or PodAffinity()
-        near = replace(near, required=(*near.required, term))
-        return pod.with_spec(affinity=replace(affinity, pod_affinity=near))
+        pod_affinity = affinity.pod_affinity or PodAffinity()
+        pod_affinity = replace(pod_affinity, required=(*pod_affinity.required, term))
+        return pod.with_spec(affinity=replace(affinity, pod_affinity=pod_affinity))
 
 
 class RunBeside(KeepOnOneNode):
-    """An edit that adds a pod affinity, so that the pod runs on the node of another workload's."""
+    """An edit that adds a pod affinity, so that the pod shares a node with another workload."""
 
     code: ClassVar[str] = "run-beside"
     usual_kind: ClassVar[RemedyKind] = RemedyKind.CREATE_MISSING
@@ -382,7 +412,7 @@ class RunBeside(KeepOnOneNode):
         return f"let {wording.workload} {self.message}"
 
 
-# Topology spread
+# Edits of topology spread constraints
 
 
 class SpreadEdit(PodEdit):
@@ -417,7 +447,7 @@ class HonorTaints(SpreadEdit):
 
     @classmethod
     def for_all(cls, spec: PodSpec) -> tuple[Self, ...]:
-        """Return an edit for each topology whose required spread still counts tainted nodes."""
+        """Return an edit for each topology key whose required spread still counts tainted nodes."""
         rules = filter(is_hard, spec.topology_spread_constraints)
         keys = (rule.topology_key for rule in rules if rule.node_taints_policy != "Honor")
         return tuple(map(cls, dict.fromkeys(keys)))
@@ -463,7 +493,7 @@ class CountOwnRevision(SpreadEdit):
     label: str = TEMPLATE_HASH_LABEL
     """The pod label that identifies a revision, such as "pod-template-hash"."""
     apart: bool = False
-    """Whether it changes the required anti-affinity, and not the spread constraints."""
+    """Whether the edit changes the required anti-affinity, and not the spread constraints."""
 
     @property
     def message(self) -> str:
@@ -475,23 +505,26 @@ class CountOwnRevision(SpreadEdit):
         return f"let the {rule} count only the pods of the same revision (matchLabelKeys)"
 
     def apply_to_constraint(self, constraint: TopologySpreadConstraint) -> TopologySpreadConstraint:
-        return replace(constraint, match_label_keys=self._keys(constraint))
+        return replace(constraint, match_label_keys=self._keys_with_revision(constraint))
 
-    def _keys(self, constraint: TopologySpreadConstraint | PodAffinityTerm) -> tuple[str, ...]:
+    def _keys_with_revision(
+        self, constraint: TopologySpreadConstraint | PodAffinityTerm
+    ) -> tuple[str, ...]:
+        """Return the matchLabelKeys of a constraint or term, with the revision's label added."""
         return tuple(dict.fromkeys([*constraint.match_label_keys, self.label]))
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         if not self.apart:
             return SpreadEdit.apply_to_pod(self, pod)
         affinity = pod.spec.affinity
-        anti = affinity.pod_anti_affinity if affinity is not None else None
-        if affinity is None or anti is None:
+        anti_affinity = affinity.pod_anti_affinity if affinity is not None else None
+        if affinity is None or anti_affinity is None:
             return pod
         terms = tuple(
-            replace(term, match_label_keys=self._keys(term))
+            replace(term, match_label_keys=self._keys_with_revision(term))
             if term.topology_key == self.topology_key
             else term
-            for term in anti.required
+            for term in anti_affinity.required
         )
-        anti = replace(anti, required=terms)
-        return pod.with_spec(affinity=replace(affinity, pod_anti_affinity=anti))
+        anti_affinity = replace(anti_affinity, required=terms)
+        return pod.with_spec(affinity=replace(affinity, pod_anti_affinity=anti_affinity))

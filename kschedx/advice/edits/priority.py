@@ -1,7 +1,7 @@
-"""Edits of a pod's priority.
+"""Edits that give a Pending pod a PriorityClass with which it can preempt other pods.
 
-The priority of an existing pod is immutable, so the pod is recreated, from its workload's template
-or by hand.
+An edit is one change that a fix proposes; `Edit` in `edit.py` documents the methods. The priority
+of an existing pod is immutable, so the pod is recreated, from its workload's template or by hand.
 """
 
 from collections.abc import Iterator
@@ -19,7 +19,11 @@ from kschedx.model.cluster.views import ClusterView
 
 
 class RaisePriority(Priority, PodEdit):
-    """An edit that gives the pod a higher priority, so that it can preempt other pods."""
+    """An edit that gives the pod a higher priority, so that it can preempt other pods.
+
+    It inherits the fields `priority` and `priority_class`. The latter is empty if no existing
+    PriorityClass has that value, so that the user must create one.
+    """
 
     code: ClassVar[str] = "raise-priority"
     usual_kind: ClassVar[RemedyKind] = RemedyKind.PRIORITY
@@ -38,9 +42,11 @@ class RaisePriority(Priority, PodEdit):
         return f"raise the priority of {wording.workload} with {self.class_words}"
 
     def apply_to_pod(self, pod: Pod) -> Pod:
+        # A manifest names only the class. The API server fills in `priority` from it.
         return pod.with_spec(priority=None, priority_class_name=self.class_name)
 
     def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
+        """Return the pod as the API server would store it, and the cluster with its class."""
         return self.apply_to_pod(pod).with_spec(priority=self.priority), self.with_class(cluster)
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
@@ -74,6 +80,6 @@ class AllowPreemption(RaisePriority):
 
 
 def priority_edit(higher: Priority, pod: Pod) -> RaisePriority:
-    """Return the edit with which the pod preempts at this priority."""
+    """Return the edit that lets the pod preempt with the priority `higher`."""
     kind = AllowPreemption if pod.spec.preemption_policy == PREEMPT_NEVER else RaisePriority
     return kind(higher.priority, higher.priority_class)

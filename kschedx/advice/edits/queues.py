@@ -1,4 +1,10 @@
-"""Edits of Volcano's queues and PodGroups. Their commands use merge patches."""
+"""Edits of the queues and PodGroups of the Volcano scheduler.
+
+An edit is one change that a fix proposes, such as "raise the capability of queue research". Each
+class here can apply its change to the modelled cluster, describe it in words, and give the user's
+command as a `Step`; `Edit` in `edit.py` documents the methods. The commands are merge patches, or
+calls of Volcano's own client, vcctl.
+"""
 
 import shlex
 from collections.abc import Mapping, Sequence
@@ -26,7 +32,7 @@ from kschedx.model.cluster.references import ObjectIdentity
 from kschedx.model.cluster.round_amounts import round_up
 from kschedx.model.cluster.views import ClusterView
 
-_GROUP: Final = "podgroup.scheduling.volcano.sh"
+_POD_GROUP_RESOURCE: Final = "podgroup.scheduling.volcano.sh"
 
 
 class QueueEdit(Edit):
@@ -57,14 +63,15 @@ class RaiseQueueAmount(QueueEdit, AmountEdit):
     """Base class of the edits that raise one resource's amount in a field of a queue's spec."""
 
     field: ClassVar[str]
+    """The name of the field in the queue's spec, such as "capability"."""
     phrase: ClassVar[str]
-    """The field in words, with a place for the queue's name."""
+    """The field in words, with "{}" in place of the queue's name."""
     resource: str
     before: int
     after: int
 
     def for_more(self, pods: int) -> Self:
-        # The amount is enough for one pod at least.
+        # `after` is enough for at least one pod, so that much again is enough for each further pod.
         return replace(self, after=round_up(self.resource, self.after * (pods + 1)))
 
     @property
@@ -74,7 +81,7 @@ class RaiseQueueAmount(QueueEdit, AmountEdit):
         return f"raise {self.phrase.format(self.queue)}: {self.resource} from {before} to {after}"
 
     def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
-        amounts = [f"{show(each.resource, each.after)} {each.resource}" for each in (self, *others)]
+        amounts = [f"{show(edit.resource, edit.after)} {edit.resource}" for edit in (self, *others)]
         return f"raise {self.phrase.format(self.queue)} to {join_names(amounts)}"
 
     def spec(self) -> Mapping[str, Any]:
@@ -148,28 +155,28 @@ class GroupEdit(KeyedEdit):
     def _group(self, cluster: ClusterView) -> PodGroup:
         return cluster.snapshot.all(PodGroup)[self.group]
 
-    def _patch(
-        self, cluster: ClusterView, spec: Mapping[str, Any], in_job: Mapping[str, Any] | None
+    def _patch_group_or_job(
+        self,
+        cluster: ClusterView,
+        group_spec: Mapping[str, Any],
+        job_spec: Mapping[str, Any] | None,
     ) -> Step:
-        """Return the step that changes the PodGroup's spec with the patch `spec`.
+        """Return the step that patches the PodGroup's spec with `group_spec`.
 
         A controller that owns the PodGroup would revert the patch, so the step then changes that
-        owner instead. `in_job` is the patch to use if the owner is a Volcano Job. It is None if the
-        field is immutable in a Job.
+        owner instead. `job_spec` is the patch to use if the owner is a Volcano Job. It is None if
+        the field is immutable in a Job. Without a patch, the step only names the owner.
         """
         group = self._group(cluster)
-        item = _GROUP
-        name = group.name
         owner = group.metadata.controller
-        if owner is not None:
-            if owner.kind != JOB or in_job is None:
-                target = ObjectIdentity(owner.kind, group.namespace, owner.name)
-                return Step(self.code, self.message, target)
-            item = "job.batch.volcano.sh"
-            name = owner.name
-            spec = in_job
-        command = merge_patch(item, name, group.namespace, spec)
-        return Step(self.code, self.message, command=command)
+        if owner is None:
+            command = merge_patch(_POD_GROUP_RESOURCE, group.name, group.namespace, group_spec)
+            return Step(self.code, self.message, command=command)
+        if owner.kind == JOB and job_spec is not None:
+            command = merge_patch("job.batch.volcano.sh", owner.name, group.namespace, job_spec)
+            return Step(self.code, self.message, command=command)
+        target = ObjectIdentity(owner.kind, group.namespace, owner.name)
+        return Step(self.code, self.message, target)
 
 
 class LowerMinMember(GroupEdit, CountEdit):
@@ -188,28 +195,31 @@ class LowerMinMember(GroupEdit, CountEdit):
         pods = format_count(self.after, "pod")
         return f"let PodGroup {group} start with {pods} instead of {self.before}"
 
-    def _resources(self, group: PodGroup) -> dict[str, str] | None:
-        """Return the group's minResources scaled to the new minMember, assuming equal requests."""
+    def _scaled_min_resources(self, group: PodGroup) -> dict[str, str] | None:
+        """Return the group's minResources scaled to the new minMember; None if it has none.
+
+        This assumes that all pods of the group have equal requests.
+        """
         if group.spec.min_resources is None:
             return None
-        return {
-            name: format_exact(
-                name, -(-scheduler_amount(name, quantity) * self.after // self.before)
-            )
-            for name, quantity in group.spec.min_resources.items()
-        }
+        scaled: dict[str, str] = {}
+        for name, quantity in group.spec.min_resources.items():
+            amount = scheduler_amount(name, quantity)
+            rounded_up = -(-amount * self.after // self.before)
+            scaled[name] = format_exact(name, rounded_up)
+        return scaled
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         group = self._group(cluster)
-        resources = self._resources(group)
+        resources = self._scaled_min_resources(group)
         spec = replace(group.spec, min_member=self.after, min_resources=resources)
         return cluster.with_objects([replace(group, spec=spec)])
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         spec: dict[str, Any] = {"minMember": self.after}
-        if resources := self._resources(self._group(cluster)):
+        if resources := self._scaled_min_resources(self._group(cluster)):
             spec["minResources"] = resources
-        return self._patch(cluster, spec, {"minAvailable": self.after})
+        return self._patch_group_or_job(cluster, spec, job_spec={"minAvailable": self.after})
 
 
 class ChangeQueue(GroupEdit):
@@ -228,7 +238,7 @@ class ChangeQueue(GroupEdit):
         return cluster.with_objects([replace(group, spec=replace(group.spec, queue=self.queue))])
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
-        return self._patch(cluster, {"queue": self.queue}, None)
+        return self._patch_group_or_job(cluster, {"queue": self.queue}, job_spec=None)
 
 
 class RaiseGroupPriority(GroupEdit):
@@ -239,12 +249,15 @@ class RaiseGroupPriority(GroupEdit):
     priority: int
     priority_class: str
     lower: tuple[tuple[int, str], ...] = ()
-    """The classes between the group's own and this one, as (value, name) in ascending order."""
+    """The PriorityClasses between the group's current class and the new one.
+
+    They are given as (value, name) in ascending order, and are the edit's milder alternatives.
+    """
 
     def milder(self) -> list[Self]:
         return [
-            replace(self, priority=value, priority_class=name, lower=self.lower[:place])
-            for place, (value, name) in enumerate(self.lower)
+            replace(self, priority=value, priority_class=name, lower=self.lower[:index])
+            for index, (value, name) in enumerate(self.lower)
         ]
 
     def message_in(self, namespace: str) -> str:
@@ -258,7 +271,7 @@ class RaiseGroupPriority(GroupEdit):
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         spec = {"priorityClassName": self.priority_class}
-        return self._patch(cluster, spec, spec)
+        return self._patch_group_or_job(cluster, spec, job_spec=spec)
 
 
 class SuspendJob(GroupEdit):
@@ -279,12 +292,13 @@ class SuspendJob(GroupEdit):
         return f"suspend Volcano Job {relative_name(self.job, namespace)}, which has not started"
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
-        name = self._group(cluster).name
+        """Return the cluster without the Job's PodGroup and its waiting pods."""
+        group_name = self._group(cluster).name
         pods = [
             view.key
             for view in cluster.waiting.values()
             if view.namespace == self.group.partition("/")[0]
-            and view.pod.metadata.annotations.get(GROUP_ANNOTATION) == name
+            and view.pod.metadata.annotations.get(GROUP_ANNOTATION) == group_name
         ]
         cluster = cluster.without_objects(Pod, pods)
         return cluster.without_objects(PodGroup, [self.group])
@@ -297,5 +311,7 @@ class SuspendJob(GroupEdit):
 
 def _vcctl(*arguments: str) -> str:
     """Return a quoted vcctl command; empty if vcctl would read a name as an option."""
-    ours = all(a in ("-a", "-n", "-N") for a in arguments if a.startswith("-"))
-    return shlex.join(("vcctl", *arguments)) if ours else ""
+    options = [argument for argument in arguments if argument.startswith("-")]
+    if any(option not in ("-a", "-n", "-N") for option in options):
+        return ""
+    return shlex.join(("vcctl", *arguments))

@@ -1,4 +1,9 @@
-"""Edits of a pod's resource requests."""
+"""Edits that let a pod request less of a resource, so that it fits a node or a quota.
+
+An edit is one change that a fix proposes, such as "lower the cpu request from 2 to 1500m"; `Edit`
+in `edit.py` documents the methods that the classes override. The lowering of a request is called a
+cut. Amounts are integers: millicores for cpu, and whole units (such as bytes) otherwise.
+"""
 
 from __future__ import annotations
 
@@ -33,29 +38,36 @@ from kschedx.model.cluster.references import ObjectIdentity
 from kschedx.model.cluster.round_amounts import round_amounts, smallest_amount
 from kschedx.model.cluster.views import ClusterView
 
-_OVERCOMMITTED: Final = frozenset({CPU, MEMORY, EPHEMERAL_STORAGE})
+_OVERCOMMITTABLE: Final = frozenset({CPU, MEMORY, EPHEMERAL_STORAGE})
 """The resources for which a container's limit may be higher than its request."""
 
 _SLIGHT_CUT: Final = 0.25
+"""The largest share of a request that a cut may take and still count as slight."""
 
 
 def kind_of_cut(resource: str, share: float) -> RemedyKind:
-    """Return the kind of a fix that takes this share off a request. No device is mere headroom."""
-    is_slight = resource in _OVERCOMMITTED and share <= _SLIGHT_CUT
+    """Return the kind of a fix that takes `share` (0 to 1) off a request: slight or large.
+
+    A cut of devices, such as GPUs, is never slight, because a pod does not request them as
+    headroom.
+    """
+    is_slight = resource in _OVERCOMMITTABLE and share <= _SLIGHT_CUT
     return RemedyKind.REQUEST_BIT_LOWER if is_slight else RemedyKind.REQUEST_MUCH_LOWER
 
 
 @lru_cache(maxsize=64)
 def lower_requests(resource: str, before: int) -> tuple[int, ...]:
-    """Return the amounts that a fix may propose instead of a request, the highest first.
+    """Return the amounts that a fix may propose instead of the request `before`, highest first.
 
-    Half of the request is one of them, because less than that counts as harmful.
+    They are round amounts, and half of the request, because less than half counts as harmful.
     """
     unit = smallest_amount(resource)
-    half = -(-before // (2 * unit)) * unit
-    with free_of_charge():  # or else the cache would decide what a question costs
+    half = -(-before // (2 * unit)) * unit  # rounded up to a multiple of the unit
+    # Searches have a limit on their work. If this step counted towards it, an answer could depend
+    # on what happens to be in the cache.
+    with free_of_charge():
         amounts = {*round_amounts(resource, 0, before), half}
-    return tuple(sorted((each for each in amounts if 0 < each < before), reverse=True))
+    return tuple(sorted((amount for amount in amounts if 0 < amount < before), reverse=True))
 
 
 class LowerAmount(Edit):
@@ -74,11 +86,12 @@ class LowerAmount(Edit):
 
     @property
     def size(self) -> float:
+        """The share of the amount that the edit takes away, from 0 to 1."""
         return 1 - self.after / self.before
 
     def milder(self) -> list[Self]:
         amounts = lower_requests(self.resource, self.before)
-        return [replace(self, after=each) for each in amounts if each > self.after]
+        return [replace(self, after=amount) for amount in amounts if amount > self.after]
 
     @property
     def quantity(self) -> str:
@@ -91,10 +104,11 @@ class LowerAmount(Edit):
         return f"from {format_exact(self.resource, self.before)} to {self.quantity}"
 
     def equals_limit(self, resources: ResourceRequirements) -> bool:
-        """Return whether the request equals its limit, as the QoS class Guaranteed requires."""
-        stated = resources.requests.get(self.resource), resources.limits.get(self.resource)
+        """Return whether request and limit both equal `before`, as in the QoS class Guaranteed."""
+        quantities = resources.requests.get(self.resource), resources.limits.get(self.resource)
         return all(
-            q is not None and scheduler_amount(self.resource, q) == self.before for q in stated
+            quantity is not None and scheduler_amount(self.resource, quantity) == self.before
+            for quantity in quantities
         )
 
 
@@ -106,15 +120,22 @@ class LowerRequest(LowerAmount, PodEdit):
     corrects_unit: bool = False
     """Whether the edit only corrects a probable typo in the unit, and so takes nothing away."""
     as_in: str = ""
-    """Evidence that the lower amount is enough, such as "its other pods request"; or empty."""
+    """Evidence that the lower amount is enough; empty if there is none.
+
+    It completes "that is as much as ...", such as "its running pods request".
+    """
     followers: tuple[str, ...] = ()
     """The init containers to which the pod's operator copies the container's resources."""
     replaces_default: bool = False
-    """Whether the container states no request, and has that of a LimitRange."""
+    """Whether the container states no request, and gets the default of a LimitRange."""
     keeps_limit: bool = False
-    """Whether an equal limit stays. Real operators were compared only with patches of requests."""
+    """Whether a limit that equals the request stays as it is.
+
+    This is set for the pods of operators, because only patches of requests were compared with what
+    real operators do.
+    """
     is_unused: bool = False
-    """Whether the use of the workload's pods shows that it can spare the difference."""
+    """Whether the measured usage of the workload's pods shows that they need no more."""
 
     @property
     def remedy(self) -> RemedyKind:
@@ -123,7 +144,7 @@ class LowerRequest(LowerAmount, PodEdit):
 
     @property
     def takes_nothing_away(self) -> bool:
-        """Whether nobody meant the pod to have the higher amount."""
+        """Whether the higher amount is a typo or a default, or is unneeded as `as_in` shows."""
         return bool(self.corrects_unit or self.as_in or self.replaces_default)
 
     @property
@@ -134,26 +155,30 @@ class LowerRequest(LowerAmount, PodEdit):
         return [] if self.corrects_unit or self.as_in else super().milder()
 
     def for_more(self, pods: int) -> Self:
+        """Return the deepest cut that does no harm, which leaves the most room for more pods."""
         amounts = lower_requests(self.resource, self.before)
-        harmless = (each for each in amounts if each * 2 >= self.before or self.replaces_default)
-        is_meant = self.corrects_unit or self.as_in
-        return self if is_meant else replace(self, after=min((self.after, *harmless)))
+        if self.corrects_unit or self.as_in:
+            return self  # the right amount is known
+        harmless = (
+            amount for amount in amounts if amount * 2 >= self.before or self.replaces_default
+        )
+        return replace(self, after=min((self.after, *harmless)))
 
     @property
     def message(self) -> str:
         return f"lower container {self.container}'s {self.resource} request {self.change}"
 
     def describe(self, wording: Wording) -> str:
-        whose = self._whose(wording)
+        target = self._name_target(wording)
         fields = self._fields(wording)
         if self.corrects_unit:
-            return f"correct the {self.resource} {fields} of {whose} {self.change}"
+            return f"correct the {self.resource} {fields} of {target} {self.change}"
         before, after = wording.amounts(self.resource, self.before, self.after)
         if self.replaces_default:
-            return f"give {whose} a {self.resource} request of its own, of up to {after}"
+            return f"give {target} a {self.resource} request of its own, of up to {after}"
         if self._is_unstated(wording):
-            return f"give {whose} a {self.resource} {fields} of {after} instead of {before}"
-        return f"lower the {self.resource} {fields} of {whose} from {before} to {after}"
+            return f"give {target} a {self.resource} {fields} of {after} instead of {before}"
+        return f"lower the {self.resource} {fields} of {target} from {before} to {after}"
 
     def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
         cuts = self, *others
@@ -164,9 +189,11 @@ class LowerRequest(LowerAmount, PodEdit):
         if any(with_limits) and not all(with_limits):
             fields = "resources"  # the diff shows which limits follow
         if all(cut.container == self.container for cut in others):
-            return f"lower the {fields} of {self._whose(wording)} to {join_all(targets)}"
-        each = [f"{to} in {cut.container}" for cut, to in zip(cuts, targets, strict=True)]
-        return f"lower the {fields} to {join_all(each)}"
+            return f"lower the {fields} of {self._name_target(wording)} to {join_all(targets)}"
+        targets_with_containers = [
+            f"{target} in {cut.container}" for cut, target in zip(cuts, targets, strict=True)
+        ]
+        return f"lower the {fields} to {join_all(targets_with_containers)}"
 
     @property
     def proviso(self) -> str:
@@ -175,16 +202,20 @@ class LowerRequest(LowerAmount, PodEdit):
     def rows(self, wording: Wording) -> Iterator[Row]:
         if self.replaces_default:
             yield Row(Label.NOTE, "that much still fits, but put in what the container needs")
-        if self.lowers_limit(wording) != replace(self, keeps_limit=False).lowers_limit(wording):
+        lowers_limit = self.lowers_limit(wording)
+        would_lower_limit = replace(self, keeps_limit=False).lowers_limit(wording)
+        if lowers_limit != would_lower_limit:
             yield Row(Label.NOTE, "for the QoS class Guaranteed, lower the equal limit too")
         if self.as_in:
             yield Row(Label.NOTE, f"that is as much as {self.as_in}", is_detail=True)
 
-    def _whose(self, wording: Wording) -> str:
+    def _name_target(self, wording: Wording) -> str:
+        """Name the container for the user, or the workload if the pod has only one container."""
         spec = wording.pod.spec
-        for each in spec.init_containers:
-            if each.name == self.container:
-                return f"{'sidecar' if each.restartable else 'init container'} {each.name}"
+        for container in spec.init_containers:
+            if container.name == self.container:
+                kind = "sidecar" if container.restartable else "init container"
+                return f"{kind} {container.name}"
         if len(spec.containers) + len(spec.init_containers) > 1:
             return f"container {self.container}"
         return wording.workload
@@ -199,20 +230,26 @@ class LowerRequest(LowerAmount, PodEdit):
         return any(self._limit_follows(c) for c in containers if c.name == self.container)
 
     def _is_unstated(self, wording: Wording) -> bool:
-        """Whether the container's manifest has no request to lower, as with a default."""
+        """Return whether the container's manifest lacks the request, as when it is a default."""
         template = template_made_from(wording.pod, wording.cluster.snapshot)
+        if not template:
+            return False
         return any(
-            each.name == self.container and self.resource not in each.resources.requests
-            for each in (template.spec.containers if template else ())
+            container.name == self.container and self.resource not in container.resources.requests
+            for container in template.spec.containers
         )
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         return pod.with_containers(self._lower_request)
 
     def for_workload(self, item: Workload, stored: Workload | None) -> Edit | None:
-        """Return the cut of the same container, or of the only one, in another workload."""
+        """Return the same cut for another workload; None if it does not apply there.
+
+        The cut is of the container with the same name, or else of the workload's only container.
+        `item` is the workload as the user's change leaves it, and `stored` as the cluster has it.
+        """
         spec = item.template.spec
-        named = (each for each in containers_of(spec) if each.name == self.container)
+        named = (candidate for candidate in containers_of(spec) if candidate.name == self.container)
         container = next(named, None)
         if container is None:
             if len(spec.containers) != 1:
@@ -221,19 +258,22 @@ class LowerRequest(LowerAmount, PodEdit):
 
         before = scheduler_amount(self.resource, container.resources.requests.get(self.resource, 0))
         after = self.after
-        if self.as_in and stored is not None:  # the evidence is the other workload's own past
+        if self.as_in and stored is not None:
+            # The evidence does not carry over, so the other workload gets its own earlier request.
             after = request_of(stored.template.spec, container.name, self.resource)
         if not 0 < after < before:
             return None
         cut = replace(self, container=container.name, before=before, after=after)
-        # The rules have judged only this cut, so the other one must not be of a worse kind.
+        # Only `self` has been checked for harm, so the new cut must not be of a worse kind.
         return cut if cut.remedy <= self.remedy or self.takes_nothing_away else None
 
     def _lower_request(self, container: Container) -> Container:
+        """Return the container with the lower request; unchanged if the edit is not about it."""
         stated = container.resources.requests.get(self.resource)
-        elsewhere = stated is not None and scheduler_amount(self.resource, stated) != self.before
-        if container.name not in (self.container, *self.followers) or elsewhere:
-            return container  # a template whose pods get other requests, such as from a VPA
+        # A template may state another request than its pods have, as when a VPA sets theirs.
+        differs = stated is not None and scheduler_amount(self.resource, stated) != self.before
+        if container.name not in (self.container, *self.followers) or differs:
+            return container
         current = container.resources
         lowered = {self.resource: self.quantity}
         limits = {**current.limits, **lowered} if self._limit_follows(container) else current.limits
@@ -241,10 +281,12 @@ class LowerRequest(LowerAmount, PodEdit):
         return replace(container, resources=resources)
 
     def _limit_follows(self, container: Container) -> bool:
-        if self.resource not in _OVERCOMMITTED:
+        """Return whether the container's limit is lowered together with its request."""
+        if self.resource not in _OVERCOMMITTABLE:
+            # For devices and huge pages, the API server requires the limit to equal the request.
             return self.resource in container.resources.limits
-        stays = self.replaces_default or self.keeps_limit
-        return self.equals_limit(container.resources) and not stays
+        limit_stays = self.replaces_default or self.keeps_limit
+        return self.equals_limit(container.resources) and not limit_stays
 
     def command(self, template: Pod, workload: Sequence[str]) -> str:
         for container in template.spec.containers:
@@ -263,9 +305,10 @@ def largest_request(
     excess: Callable[[Pod], int],
     followers: tuple[str, ...] = (),
 ) -> LowerRequest | None:
-    """Return an edit that lowers a container's request to a round amount with which the pod fits.
+    """Return the mildest cut of a container's request to a round amount with which the pod fits.
 
-    `excess` says by how much a pod requests too much. Return None if no positive request fits.
+    `excess` says by how much a pod requests too much. `followers` are the init containers that get
+    the same request. Return None if no positive request fits.
     """
     quantity = container.resources.requests.get(resource)
     if quantity is None:
@@ -281,10 +324,19 @@ def largest_request(
     if before <= 0 or not fits(0):
         return None
     amounts = lower_requests(resource, before)
-    usual = before - excess(pod)
-    is_usual = 0 < usual < before and fits(usual) and not fits(usual + 1)  # it spares the trials
-    place = bisect_left(amounts, x=True, key=usual.__ge__ if is_usual else fits)
-    return next(map(lower_request, amounts[place:]), None)
+    # Usually the request must drop by exactly the excess. If two calls of `fits` confirm that,
+    # the binary search only has to compare numbers.
+    estimate = before - excess(pod)
+    is_exact = 0 < estimate < before and fits(estimate) and not fits(estimate + 1)
+
+    def is_low_enough(amount: int) -> bool:
+        return amount <= estimate if is_exact else fits(amount)
+
+    # The amounts descend, so those that are low enough are at the end.
+    first_fitting = bisect_left(amounts, x=True, key=is_low_enough)
+    if first_fitting == len(amounts):
+        return None
+    return lower_request(amounts[first_fitting])
 
 
 class CapRequest(LowerAmount):
@@ -294,6 +346,7 @@ class CapRequest(LowerAmount):
     container: str
     namespace: str
     autoscaler: str
+    """The name of the VerticalPodAutoscaler."""
 
     @property
     def message(self) -> str:
@@ -304,17 +357,17 @@ class CapRequest(LowerAmount):
 
     def describe(self, wording: Wording) -> str:
         _, after = wording.amounts(self.resource, self.before, self.after)
-        item = self.stored_in(wording.cluster)
-        least = item.policy_for(self.container).min_allowed.get(self.resource, 0) if item else 0
+        vpa = self.stored_in(wording.cluster)
+        min_allowed = vpa.policy_for(self.container).min_allowed.get(self.resource, 0) if vpa else 0
         fields = (
             "minAllowed and maxAllowed"
-            if scheduler_amount(self.resource, least) > self.after
+            if scheduler_amount(self.resource, min_allowed) > self.after
             else "maxAllowed"
         )
-        then = "" if wording.new else ", and delete the pod"
+        follow_up = "" if wording.new else ", and delete the pod"
         return (
             f"cap the {self.resource} of container {self.container} at {after} with {fields} in "
-            f"spec.resourcePolicy.containerPolicies{then}"
+            f"spec.resourcePolicy.containerPolicies{follow_up}"
         )
 
     @property
@@ -334,25 +387,28 @@ class CapRequest(LowerAmount):
         return lower.apply(pod, self.apply_to_cluster(cluster))
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
-        item = self.stored_in(cluster)
-        return cluster.with_objects([self._capped(item)]) if item else cluster
+        vpa = self.stored_in(cluster)
+        return cluster.with_objects([self._with_cap(vpa)]) if vpa else cluster
 
     def can_be_made_in(self, cluster: ClusterView) -> bool:
         return self.stored_in(cluster) is not None
 
     def stored_in(self, cluster: ClusterView) -> VerticalPodAutoscaler | None:
+        """Return the VerticalPodAutoscaler; None if the snapshot does not have it."""
         return cluster.snapshot.get(VerticalPodAutoscaler, f"{self.namespace}/{self.autoscaler}")
 
-    def _capped(self, item: VerticalPodAutoscaler) -> VerticalPodAutoscaler:
-        return item.with_maximum(self.container, self.resource, self.quantity)
+    def _with_cap(self, vpa: VerticalPodAutoscaler) -> VerticalPodAutoscaler:
+        return vpa.with_maximum(self.container, self.resource, self.quantity)
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         target = ObjectIdentity(VerticalPodAutoscaler.kind_name, pod.namespace, self.autoscaler)
-        if (item := self.stored_in(cluster)) is None:
-            return Step(self.code, self.message, target)  # a patch might drop its other policies
-        step = self.patch_step(target, json_patch(item, self._capped(item)))
+        if (vpa := self.stored_in(cluster)) is None:
+            # Its other container policies are unknown, and a patch might drop them.
+            return Step(self.code, self.message, target)
+        step = self.patch_step(target, json_patch(vpa, self._with_cap(vpa)))
         if pod.metadata.controller is None:
             return step
+        # The autoscaler's webhook sets the request when the controller recreates the pod.
         command = join_commands([step.command, delete_command([pod.key])])
         return replace(step, command=command, deleted_pods=(pod.key,))
 
@@ -374,12 +430,12 @@ class LowerPodRequest(LowerAmount, PodEdit):
             return None
         before = scheduler_amount(resource, requests[resource])
         overhead = scheduler_amount(resource, pod.spec.overhead.get(resource, 0))
-        summed = (
-            cluster.view(pod.with_spec(resources=None)).spec_requests.get(resource, 0) - overhead
-        )
-        amounts = (each for each in lower_requests(resource, before) if each <= free - overhead)
-        edit = cls(resource, before, max(next(amounts, 0), summed))
-        if not max(summed, 1) <= edit.after < before:
+        without_pod_level = cluster.view(pod.with_spec(resources=None))
+        containers_total = without_pod_level.spec_requests.get(resource, 0) - overhead
+        amounts = lower_requests(resource, before)
+        highest_fitting = next((amount for amount in amounts if amount <= free - overhead), 0)
+        edit = cls(resource, before, max(highest_fitting, containers_total))
+        if not max(containers_total, 1) <= edit.after < before:
             return None
         fits = cluster.view(edit.apply_to_pod(pod)).spec_requests.get(resource, 0) <= free
         return edit if fits else None
@@ -406,10 +462,13 @@ class LowerPodRequest(LowerAmount, PodEdit):
         return pod.with_spec(resources=replace(current, requests=requests, limits=limits))
 
     def _limit_follows(self, pod: Pod) -> bool:
+        """Return whether the pod-level limit is lowered together with the request."""
         # The API server rejects a pod-level limit that is below that of a container.
-        limits = (each.resources.limits.get(self.resource, 0) for each in pod.spec.containers)
-        is_allowed = all(scheduler_amount(self.resource, each) <= self.after for each in limits)
-        return is_allowed and bool(pod.spec.resources and self.equals_limit(pod.spec.resources))
+        for container in pod.spec.containers:
+            limit = container.resources.limits.get(self.resource, 0)
+            if scheduler_amount(self.resource, limit) > self.after:
+                return False
+        return bool(pod.spec.resources and self.equals_limit(pod.spec.resources))
 
 
 class LowerOverhead(LowerAmount):
@@ -462,6 +521,7 @@ class InitStepsFirst(PodEdit):
 
     @classmethod
     def of(cls, pod: Pod) -> InitStepsFirst | None:
+        """Create the edit; None unless the pod has both sidecars and regular init containers."""
         init_containers = pod.spec.init_containers
         steps = tuple(c.name for c in init_containers if not c.restartable)
         sidecars = tuple(c.name for c in init_containers if c.restartable)
@@ -479,9 +539,9 @@ class InitStepsFirst(PodEdit):
 
 def request_of(spec: PodSpec, container: str, resource: str) -> int:
     """Return what a container requests of a resource; 0 if the spec has no such request."""
-    for each in containers_of(spec):
-        if each.name == container:
+    for candidate in containers_of(spec):
+        if candidate.name == container:
             # The API server copies a limit into a request that is left out.
-            stated = each.resources.limits | each.resources.requests
+            stated = candidate.resources.limits | candidate.resources.requests
             return full_amount(resource, stated.get(resource, 0))
     return 0

@@ -1,4 +1,10 @@
-"""Edits that take back a change: of the workload, of another one, or before it is made."""
+"""Edits that take back a change which has caused a problem, or would cause one.
+
+An edit is one change that a fix proposes; `Edit` in `edit.py` documents the methods. `UndoRollout`
+rolls the troubled workload back, with kubectl, with Helm or in git. `ScaleBack` and
+`UndoOtherRollout` undo the change of another workload that is to blame. `CorrectChange` and its
+subclasses amend a change that the user has not applied yet.
+"""
 
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, ClassVar, Final, Self
@@ -36,7 +42,7 @@ from kschedx.model.snapshot.snapshot import Snapshot, with_annotation
 _MAX_DIFF_LINES: Final = 8
 REVISION: Final = "REVISION"
 """The placeholder for the number of a Helm release's revision."""
-_WORKING_RELEASE: Final = f"{REVISION}: the number of the last revision that has worked"
+_HOW_TO_CHOOSE_REVISION: Final = f"{REVISION}: the number of the last revision that has worked"
 
 
 class UndoRollout(Edit):
@@ -46,46 +52,62 @@ class UndoRollout(Edit):
     usual_kind: ClassVar[RemedyKind] = RemedyKind.ROLLBACK
     cost: ClassVar[Cost] = Cost.RULE_LOOSENED
     template: PodTemplate
+    """The pod template of the earlier revision."""
     clause: str
+    """The edit in words, such as "roll Deployment web back to revision 3"."""
     instructions: Step
+    """The step with the user's commands."""
     git_rows: tuple[Row, ...] = ()
+    """The rows of the answer that say where to revert the change in git, with a diff if needed."""
     annotations: Mapping[str, str] = field(default_factory=dict)
-    """What is known of the revision beyond `template`, such as its ServiceAccount."""
+    """Facts about the revision that `template` does not hold, such as its ServiceAccount.
+
+    kschedx keeps such facts in annotations of its own on the workload.
+    """
 
     @classmethod
     def of(cls, item: Workload, snapshot: Snapshot, namespace: str = "") -> Self | None:
-        """Create the edit; None without an earlier revision, or if an operator writes it.
+        """Create the edit that rolls the workload `item` back to its previous revision.
 
-        Its words omit `namespace`, which is by default that of the workload.
+        Return None if there is no such revision, or if a controller or an operator writes the
+        workload. Names in the text omit `namespace`, which is by default that of the workload.
         """
         previous = previous_revision(item, snapshot)
         if previous is None or item.metadata.controller or operator_of(item):
             return None
         undo = cls._to_revision(previous, item, snapshot, namespace)
+        # The empty object only collects the annotations.
         holder = with_unread_fields_of(Object(), previous, snapshot)
         return replace(undo, annotations=holder.metadata.annotations)
 
     @classmethod
     def _to_revision(
-        cls, previous: Revision, item: Workload, snapshot: Snapshot, namespace: str
+        cls, previous: Revision, workload: Workload, snapshot: Snapshot, namespace: str
     ) -> Self:
+        """Create the edit with a way back that lasts: Helm, a revert in git, or kubectl."""
         template = template_of_revision(previous)
-        source = managed_by(item, snapshot)
-        kind = ObjectIdentity.of(item).kind
-        name = object_name(item, namespace or item.namespace)
-        step = Step(cls.code, f"undo the last change of {kind} {item.namespace}/{item.name}")
-        is_release = source and source.is_helm and RELEASE_NAME in item.metadata.annotations
-        if source and is_release and not _was_patched(item, snapshot):
+        source = managed_by(workload, snapshot)
+        kind = ObjectIdentity.of(workload).kind
+        name = object_name(workload, namespace or workload.namespace)
+        step = Step(
+            cls.code, f"undo the last change of {kind} {workload.namespace}/{workload.name}"
+        )
+
+        is_release = source and source.is_helm and RELEASE_NAME in workload.metadata.annotations
+        if source and is_release and not _was_patched(workload, snapshot):
             clause = f"roll back {source.name}, which undoes all of its last upgrade"
-            return cls(template, clause, _with_helm(step, item))
+            return cls(template, clause, _with_helm_commands(step, workload))
+
         rows = (source_row(source),) if source else ()
         step = replace(step, deployed_by=source.name if source else "")
-        # kubectl refuses to roll back a paused or a custom workload.
-        if (source and source.reverts) or item.paused or BY_TYPE[type(item)].custom:
-            rows_and_diff = *rows, *_diff_rows(name, template_of(item), template)
+        # A tool such as Flux would revert `kubectl rollout undo`. And kubectl refuses to roll back
+        # a paused workload or a custom resource.
+        if (source and source.reverts) or workload.paused or BY_TYPE[type(workload)].custom:
+            rows_and_diff = *rows, *_diff_rows(name, template_of(workload), template)
             return cls(template, f"revert the last change of {name}", step, rows_and_diff)
+
         number = revision_number(previous)
-        target = f"{item.kind.lower()}/{item.name}", "-n", item.namespace
+        target = f"{workload.kind.lower()}/{workload.name}", "-n", workload.namespace
         to_revision = [f"--to-revision={number}"] if number else []
         step = replace(step, command=kubectl("rollout", "undo", *target, *to_revision))
         revision = f"revision {number}" if number else "its previous revision"
@@ -102,7 +124,10 @@ class UndoRollout(Edit):
         return self.clause
 
     def as_manual_step(self, *, is_cause: bool) -> ManualStep:
-        """Return the rollback as an untested step. `is_cause` blames the last change."""
+        """Return the rollback as a step that has not been simulated.
+
+        `is_cause` says whether the workload's last change is known to be the cause of the problem.
+        """
         return ManualStep(
             capitalized(self.clause),
             self.git_rows,
@@ -126,36 +151,42 @@ class UndoRollout(Edit):
         return self.instructions
 
 
-def _was_patched(item: Workload, snapshot: Snapshot) -> bool:
-    """Return whether somebody has changed a container since Helm, whose rollback then fails."""
+def _was_patched(workload: Workload, snapshot: Snapshot) -> bool:
+    """Return whether something other than Helm has changed a container since Helm's last apply.
+
+    Helm's rollback then fails. The "f:" keys are those of the object's managedFields.
+    """
     from kschedx.model.snapshot.admission.field_owners import field_owners
 
-    spec = field_owners(item, snapshot).others.get("f:template", {}).get("f:spec", {})
+    spec = field_owners(workload, snapshot).others.get("f:template", {}).get("f:spec", {})
     return "f:containers" in spec
 
 
-def _with_helm(step: Step, item: Workload) -> Step:
-    """Add Helm's commands. Without a revision, it would go back to a failed try of the upgrade.
+def _with_helm_commands(step: Step, workload: Workload) -> Step:
+    """Return the step with the commands that list a Helm release's revisions and roll it back.
 
-    The releases are in Secrets, which kschedx does not read.
+    The user must fill in the revision, because Helm keeps its history in Secrets, which kschedx
+    does not read. Without a number, `helm rollback` might go back to a failed attempt of the same
+    upgrade.
     """
-    notes = item.metadata.annotations
-    release = notes[RELEASE_NAME]
-    namespace = notes.get(RELEASE_NAMESPACE, item.namespace)
+    annotations = workload.metadata.annotations
+    release = annotations[RELEASE_NAME]
+    namespace = annotations.get(RELEASE_NAMESPACE, workload.namespace)
     return replace(
         step,
         command=helm("rollback", release, REVISION, "-n", namespace),
         confirm=helm("history", release, "-n", namespace),
-        look_for=_WORKING_RELEASE,
+        look_for=_HOW_TO_CHOOSE_REVISION,
     )
 
 
 def _diff_rows(name: str, now: PodTemplate, before: PodTemplate) -> Iterator[Row]:
+    """Yield a row with the start of the diff that restores the pod spec of `before`, if any."""
     if before.spec.containers and before.spec != now.spec:
         diff = diff_of(name, as_document(now.spec), as_document(before.spec), "spec.template.spec")
         lines = diff.lines[:_MAX_DIFF_LINES]
-        more = ("  ...",) if lines != diff.lines else ()
-        yield Row(Label.IN_GIT, "", (diff.place, *lines, *more))
+        ellipsis = ("  ...",) if lines != diff.lines else ()
+        yield Row(Label.IN_GIT, "", (diff.place, *lines, *ellipsis))
 
 
 # Edits that take back the change of another workload, which is to blame for a problem.
@@ -187,13 +218,14 @@ class UndoOtherRollout(UndoRollout):
     """An edit that gives another workload the pod template of its previous revision."""
 
     owner: Owner | None = None
+    """The other workload. `of_other` always sets it."""
 
     def __hash__(self) -> int:
         return hash(self.clause)  # a template has no hash
 
     @classmethod
     def of_other(cls, item: Workload, snapshot: Snapshot, namespace: str) -> Self | None:
-        """Create the edit, in words for an answer about `namespace`."""
+        """Create the edit as `UndoRollout.of` does, for another workload than the troubled one."""
         undo = cls.of(item, snapshot, namespace)
         return undo and replace(undo, owner=Owner.of(item))
 
@@ -213,19 +245,23 @@ class UndoOtherRollout(UndoRollout):
         yield from self.git_rows
 
     def apply_to_workload(self, workload: W) -> W:
+        """Leave the troubled workload as it is. `other_workloads` has the rollback."""
         return workload
 
     def other_workloads(self, snapshot: Snapshot) -> Sequence[Workload]:
-        item = self.owner and stored_workload(self.owner, snapshot)
-        assert item is not None
-        return [item.with_template(self.template)]
+        workload = self.owner and stored_workload(self.owner, snapshot)
+        assert workload is not None
+        return [workload.with_template(self.template)]
 
 
 # The edits that correct the user's own change before it is made.
 
 
 class CorrectChange(Edit):
-    """An edit that gives a field of the change its earlier value, or the one that was meant."""
+    """An edit that corrects a field in the manifests that the user is about to apply.
+
+    The field gets its earlier value, or the value that was probably meant.
+    """
 
     code: ClassVar[str] = CorrectValue.code
     usual_kind: ClassVar[RemedyKind] = RemedyKind.CORRECT_VALUE
@@ -233,8 +269,9 @@ class CorrectChange(Edit):
     corrects: ClassVar[bool] = True
 
     clause: str
+    """The edit in words."""
     corrections: tuple[Any, ...] = ()
-    """The `Correction` values with which it was assessed."""
+    """The `Correction` objects with which the user's change was simulated again."""
 
     def __hash__(self) -> int:
         return hash(self.clause)  # a value may have no hash
@@ -245,14 +282,14 @@ class CorrectChange(Edit):
 
 
 class KeepObject(CorrectChange):
-    """An edit that leaves a deletion out of the change."""
+    """An edit that leaves the deletion of an object out of the user's change."""
 
     code: ClassVar[str] = "keep-object"
     usual_kind: ClassVar[RemedyKind] = RemedyKind.CORRECT_VALUE
 
 
 class TakeBack(CorrectChange):
-    """An edit that gives up a part of the change which is no mistake in itself."""
+    """An edit that gives up a part of the user's change, although that part is no mistake."""
 
     code: ClassVar[str] = "take-back"
     usual_kind: ClassVar[RemedyKind] = RemedyKind.ROLLBACK

@@ -1,4 +1,10 @@
-"""Edits of update strategies, replica counts and quotas."""
+"""Edits of a workload's update strategy or number of replicas, and of a ResourceQuota.
+
+An edit is one change that a fix proposes, such as "set maxSurge 0 and maxUnavailable 1" for a
+rollout that has no room for an extra pod. Each class here can apply its change to the modelled
+cluster, describe it in words, and give the user's command as a `Step`. `Edit` in `edit.py`
+documents the members that the classes override.
+"""
 
 from collections.abc import Iterator, Sequence
 from typing import ClassVar, Final, Self, cast
@@ -53,16 +59,20 @@ class SetStrategy(Edit):
 
     @property
     def message(self) -> str:
-        numbers = f"maxSurge {self.max_surge} and maxUnavailable {self.max_unavailable}"
-        return f"set {numbers} in {self.kind} {self.deployment}"
+        return (
+            f"set maxSurge {self.max_surge} and maxUnavailable {self.max_unavailable} "
+            f"in {self.kind} {self.deployment}"
+        )
 
     def describe(self, wording: Wording) -> str:
-        item = wording.cluster.snapshot.get(workload_kind(self.kind), self.deployment)
-        old = inflect(self.max_unavailable, "an old pod", "old pods")
-        if item is not None and item.desired_pods == 1:
-            old = "the old pod"
-        numbers = f"maxSurge {self.max_surge}, maxUnavailable {self.max_unavailable}"
-        return f"let the rollout stop {old} first ({numbers})"
+        workload = wording.cluster.snapshot.get(workload_kind(self.kind), self.deployment)
+        old_pods = inflect(self.max_unavailable, "an old pod", "old pods")
+        if workload is not None and workload.desired_pods == 1:
+            old_pods = "the old pod"
+        return (
+            f"let the rollout stop {old_pods} first "
+            f"(maxSurge {self.max_surge}, maxUnavailable {self.max_unavailable})"
+        )
 
     def apply_to_workload(self, workload: W) -> W:
         assert isinstance(workload, Rollable)
@@ -74,9 +84,9 @@ class SetStrategy(Edit):
         return replace(self, deployment=key_of(item), kind=item.kind)
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
-        item = cluster.snapshot.all(workload_kind(self.kind))[self.deployment]
-        assert isinstance(item, Rollable)
-        return self.workload_step(item)
+        workload = cluster.snapshot.all(workload_kind(self.kind))[self.deployment]
+        assert isinstance(workload, Rollable)
+        return self.workload_step(workload)
 
 
 class SetPartition(Edit):
@@ -107,9 +117,9 @@ class SetPartition(Edit):
         return workload.with_partition(self.partition)
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
-        item = template_owner(pod, cluster.snapshot)
-        assert item is not None
-        return self.workload_step(item)
+        workload = template_owner(pod, cluster.snapshot)
+        assert workload is not None
+        return self.workload_step(workload)
 
 
 class WorkloadEdit(Edit):
@@ -121,6 +131,7 @@ class WorkloadEdit(Edit):
 
     @property
     def owner(self) -> Owner:
+        """The workload's kind, namespace and name."""
         return Owner(self.kind, *self.workload.split("/", 1))
 
     @property
@@ -137,15 +148,19 @@ class WorkloadEdit(Edit):
         return kubectl("scale", *self.arguments, f"--replicas={self.scales_to}")
 
     def as_lower_maximum(self, wording: Wording) -> str:
-        """Describe a scale-down as the change of an autoscaler that it takes; empty without one."""
+        """Describe a scale-down as a change of the limits of the workload's autoscaler.
+
+        An autoscaler would undo a plain `kubectl scale`. The result is empty if there is no
+        autoscaler, if the new count is 0, or if the maximum is already low enough.
+        """
         snapshot = wording.cluster.snapshot
         workload = snapshot.get(workload_kind(self.kind), self.workload)
         scaler = scaler_of_owner(workload, snapshot) if workload else None
         replicas = self.scales_to
         if scaler is None or not replicas or replicas >= scaler.maximum:
             return ""
-        known, own_name = scaler_behind(scaler)
-        name = f"{known.kind} {wording.name(f'{scaler.namespace}/{own_name}')}"
+        scaler_type, scaler_name = scaler_behind(scaler)
+        name = f"{scaler_type.kind} {wording.name(f'{scaler.namespace}/{scaler_name}')}"
         count = format_count(replicas, "replica")
         if replicas < scaler.minimum:
             return f"lower the minimum and the maximum of {name} to {count}"
@@ -160,6 +175,7 @@ class ScaleDown(WorkloadEdit):
     shrinks_other: ClassVar[bool] = True
     cost: ClassVar[Cost] = Cost.OTHER_POD
     replicas: int
+    """The new number of replicas."""
     pods: tuple[str, ...]
     """The pods that the workload's controller deletes, as "namespace/name"."""
 
@@ -169,15 +185,16 @@ class ScaleDown(WorkloadEdit):
 
     @property
     def message(self) -> str:
-        which = "" if self.replicas else "all its pods: "
+        all_pods = "" if self.replicas else "all its pods: "
         return (
-            f"scale {self.kind} {self.workload} down to {self.replicas}, which deletes {which}"
+            f"scale {self.kind} {self.workload} down to {self.replicas}, which deletes {all_pods}"
             f"{join_names(self.pods)}"
         )
 
     def describe(self, wording: Wording) -> str:
-        replicas = f"{self.replicas + len(self.pods)} to {format_count(self.replicas, 'replica')}"
-        scaling = f"scale {self.kind} {wording.name(self.workload)} from {replicas}"
+        before = self.replicas + len(self.pods)
+        after = format_count(self.replicas, "replica")
+        scaling = f"scale {self.kind} {wording.name(self.workload)} from {before} to {after}"
         return self.as_lower_maximum(wording) or scaling
 
     @property
@@ -188,12 +205,12 @@ class ScaleDown(WorkloadEdit):
         return f"Do not {self.describe(wording)}: {harm}."
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
-        first = cluster.snapshot.all(Pod)[self.pods[0]]
-        fewer = len(self.pods)
+        """Delete the pods, and scale all their controllers, such as ReplicaSet and Deployment."""
+        first_pod = cluster.snapshot.all(Pod)[self.pods[0]]
         scaled = [
-            item.with_replicas(item.replicas - fewer)
-            for item in controller_chain(first, cluster.snapshot)
-            if isinstance(item, Scalable)
+            controller.with_replicas(controller.replicas - len(self.pods))
+            for controller in controller_chain(first_pod, cluster.snapshot)
+            if isinstance(controller, Scalable)
         ]
         return cluster.without_objects(Pod, self.pods).with_objects(scaled)
 
@@ -218,29 +235,36 @@ class RaiseQuota(KeyedEdit):
     """The present limit, in millicores for cpu and in whole units otherwise."""
     after: int
     per_pod: int
+    """How much of the resource one more pod takes."""
     for_rollout: int = 0
     """The limit below which the workload's next rollout gets stuck; 0 if it needs no more."""
 
     def with_room_to_roll(self) -> Self:
+        """Return the edit with a limit that is also enough for the workload's next rollout."""
         return replace(self, after=max(self.after, self.for_rollout))
 
     def rows(self, wording: Wording) -> Iterator[Row]:
         yield from super().rows(wording)
         if self.for_rollout == self.after:
             yield FOR_NEXT_ROLLOUT
-        item = template_owner(wording.pod, wording.cluster.snapshot)
-        scaler = item and scaler_of(ObjectIdentity.of(item), wording.cluster.snapshot)
-        if item and scaler and (more := scaler.maximum - item.replicas) > 0:
-            most = f"the {scaler.maximum} replicas that its autoscaler allows, with their rollout,"
-            yield Row(Label.NOTE, f"{most} need {self.resource} {self.for_more(more).hard}")
+        workload = template_owner(wording.pod, wording.cluster.snapshot)
+        scaler = workload and scaler_of(ObjectIdentity.of(workload), wording.cluster.snapshot)
+        if workload and scaler and scaler.maximum > workload.replicas:
+            for_maximum = self.for_more(scaler.maximum - workload.replicas)
+            yield Row(
+                Label.NOTE,
+                f"the {scaler.maximum} replicas that its autoscaler allows, with their rollout, "
+                f"need {self.resource} {for_maximum.hard}",
+            )
 
     @property
     def hard(self) -> str:
+        """The new limit, as it is written in the quota's spec.hard."""
         return format_exact(counted_resource(self.resource), self.after)
 
     def milder(self) -> list[Self]:
         amounts = round_amounts(counted_resource(self.resource), self.before, self.after)
-        return [replace(self, after=each) for each in amounts]
+        return [replace(self, after=amount) for amount in amounts]
 
     def for_more(self, pods: int) -> Self:
         after = self.after + pods * self.per_pod
@@ -262,7 +286,8 @@ class RaiseQuota(KeyedEdit):
         if any(other.quota != self.quota for other in others):
             return ""
         limits = [f"{edit.resource} {edit._amounts(wording)}" for edit in (self, *others)]
-        if others[1:]:  # the old amounts are in the diff
+        if len(others) > 1:
+            # With three or more limits, only the diff shows the old amounts.
             limits = [f"{edit.resource} to {edit.hard}" for edit in (self, *others)]
         return f"raise {join_all(limits)} in ResourceQuota {wording.name(self.quota)}"
 
@@ -272,7 +297,8 @@ class RaiseQuota(KeyedEdit):
         return quota, replace(quota, spec=replace(quota.spec, hard=hard))
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
-        return cluster.with_objects([self._before_and_after(cluster)[1]])
+        _, raised_quota = self._before_and_after(cluster)
+        return cluster.with_objects([raised_quota])
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         before, after = self._before_and_after(cluster)
@@ -296,24 +322,27 @@ class ReduceReplicas(KeyedEdit, WorkloadEdit):
         A ReplicaSet deletes pods without a node first, and a StatefulSet the highest ordinals.
         """
         workload = template_owner(pod, cluster.snapshot)
-        if workload is None or not (
-            workload.uses_replica_sets or workload.numbers_pods_in_sequence
-        ):
+        if workload is None:
             return None
-        pods = [p for p in pods_of(cluster.snapshot, workload) if not (p.terminal or p.terminating)]
-        running = [each for each in pods if each.spec.node_name]
-        waiting = [each for each in pods if not each.spec.node_name]
-        if (
-            pod.key not in (each.key for each in waiting)
-            or not 0 < len(running) < workload.replicas
-        ):
+        if not (workload.uses_replica_sets or workload.numbers_pods_in_sequence):
             return None
-        if len({each.metadata.controller for each in pods}) > 1:
+        active = [
+            replica
+            for replica in pods_of(cluster.snapshot, workload)
+            if not (replica.terminal or replica.terminating)
+        ]
+        running = [replica for replica in active if replica.spec.node_name]
+        waiting = [replica for replica in active if not replica.spec.node_name]
+        is_pod_waiting = any(replica.key == pod.key for replica in waiting)
+        if not is_pod_waiting or not 0 < len(running) < workload.replicas:
+            return None
+        if len({replica.metadata.controller for replica in active}) > 1:
             return None  # during a rollout, the controller scales all revisions
         if workload.has_ordinals:
-            numbers = sorted(ordinal_of(each) or 0 for each in running)
-            gaps = numbers[-1] - numbers[0] >= len(numbers)
-            if gaps or any((ordinal_of(each) or 0) < numbers[-1] for each in waiting):
+            ordinals = sorted(ordinal_of(replica) or 0 for replica in running)
+            highest = ordinals[-1]
+            has_gaps = highest - ordinals[0] >= len(ordinals)
+            if has_gaps or any((ordinal_of(replica) or 0) < highest for replica in waiting):
                 return None
         return cls(workload.kind, key_of(workload), workload.replicas, len(running))
 
@@ -351,6 +380,7 @@ class ReduceReplicas(KeyedEdit, WorkloadEdit):
         owner = top_controller_of(pod, cluster.snapshot)
         assert workload is not None
         if workload.metadata.controller is not None and owner is not None:
+            # The workload's own controller would undo `kubectl scale`, so the step only names it.
             target = ObjectIdentity(owner.kind, pod.namespace, owner.name, owner.uid)
             return Step(self.code, self.message, target)
         return replace(self.workload_step(workload), command=self.scale_command)

@@ -1,4 +1,10 @@
-"""Read-only commands that show what a card cannot, each with what to look for in its output."""
+"""Read-only commands with which the user can look up what kschedx cannot see.
+
+A check is a command together with what to look for in its output, such as `kubectl describe node
+n1` and "its other conditions, and its events". An answer prints checks, for example to confirm a
+suspected cause; kschedx never runs them. Most callers import the module, and write
+`checks.node_state(name)`.
+"""
 
 from typing import Final, NamedTuple
 
@@ -20,10 +26,13 @@ class Check(NamedTuple):
 
     @property
     def rows(self) -> tuple[Row, ...]:
+        """The lines of the answer that show the check; none if there is no command."""
         if not self.command:
             return ()
-        hint = (Row(Label.CHECK, f"look for {self.look_for}"),) if self.look_for else ()
-        return Row(Label.CHECK, "", (self.command,)), *hint
+        command_row = Row(Label.CHECK, "", (self.command,))
+        if not self.look_for:
+            return (command_row,)
+        return command_row, Row(Label.CHECK, f"look for {self.look_for}")
 
 
 def get(*arguments: str, look_for: str) -> Check:
@@ -38,8 +47,8 @@ def described(item: Object, look_for: str) -> Check:
 
 def peak_use(pod: Pod, resource: str, snapshot: Snapshot) -> Check:
     """Return the check that shows what the containers of the pod's workload use."""
-    item = template_owner(pod, snapshot)
-    labels = item.selector.match_labels if item and item.selector else {}
+    workload = template_owner(pod, snapshot)
+    labels = workload.selector.match_labels if workload and workload.selector else {}
     selector = ",".join(f"{key}={value}" for key, value in sorted(labels.items()))
     options = ("-l", selector) if selector else ()
     command = kubectl("top", "pods", "-n", pod.namespace, *options, "--containers")
@@ -47,22 +56,26 @@ def peak_use(pod: Pod, resource: str, snapshot: Snapshot) -> Check:
 
 
 def manifest(kind: str, key: str, look_for: str) -> Check:
-    """Return the check that shows the object with this name, or "namespace/name", as YAML."""
+    """Return the check that shows an object as YAML. `key` is "name" or "namespace/name"."""
     namespace, _, name = key.rpartition("/")
-    place = ("-n", namespace) if namespace else ()
-    return get(kind, name, *place, "-o", "yaml", look_for=look_for)
+    namespace_options = ("-n", namespace) if namespace else ()
+    return get(kind, name, *namespace_options, "-o", "yaml", look_for=look_for)
 
 
 def columns(resource: str, *options: str, look_for: str, **paths: str) -> Check:
-    """Return the check that lists objects by name, with a column for each of the `paths`."""
-    listed = (f"{title}:{path}" for title, path in {"NAME": ".metadata.name", **paths}.items())
-    return get(resource, *options, "-o", f"custom-columns={','.join(listed)}", look_for=look_for)
+    """Return the check that lists objects by name, with further columns.
+
+    `paths` maps the title of each column to its JSONPath, as in `TAINTS=".spec.taints"`.
+    """
+    all_paths = {"NAME": ".metadata.name", **paths}
+    specification = ",".join(f"{title}:{path}" for title, path in all_paths.items())
+    return get(resource, *options, "-o", f"custom-columns={specification}", look_for=look_for)
 
 
 def warnings(namespace: str, look_for: str) -> Check:
-    """Return the check that lists the Warning events of a namespace; of all if that is empty."""
-    place = ("-n", namespace) if namespace else (EVERYWHERE,)
-    return get("events", *place, "--field-selector=type=Warning", look_for=look_for)
+    """Return the check that lists the Warning events of a namespace, or of all if it is empty."""
+    namespace_options = ("-n", namespace) if namespace else (EVERYWHERE,)
+    return get("events", *namespace_options, "--field-selector=type=Warning", look_for=look_for)
 
 
 def pod_labels(namespace: str, look_for: str) -> Check:
@@ -72,8 +85,8 @@ def pod_labels(namespace: str, look_for: str) -> Check:
 
 def node_pods(node: str, look_for: str) -> Check:
     """Return the check that lists the pods of a node, with their addresses."""
-    on_node = f"--field-selector=spec.nodeName={node}"
-    return get("pods", EVERYWHERE, on_node, "-o", "wide", look_for=look_for)
+    selector = f"--field-selector=spec.nodeName={node}"
+    return get("pods", EVERYWHERE, selector, "-o", "wide", look_for=look_for)
 
 
 def node_state(node: str, look_for: str = "its other conditions, and its events") -> Check:
@@ -83,8 +96,8 @@ def node_state(node: str, look_for: str = "its other conditions, and its events"
 
 def node_history(node: str) -> Check:
     """Return the check that lists the events of a node, which may be gone."""
-    about = f"--field-selector=involvedObject.kind=Node,involvedObject.name={node}"
-    return get("events", EVERYWHERE, about, look_for="who removed it. Events last about an hour")
+    selector = f"--field-selector=involvedObject.kind=Node,involvedObject.name={node}"
+    return get("events", EVERYWHERE, selector, look_for="who removed it. Events last about an hour")
 
 
 def node_labels(look_for: str) -> Check:
@@ -98,7 +111,7 @@ def node_taints(look_for: str) -> Check:
 
 
 def on_node(node: str, command: str, look_for: str) -> Check:
-    """Return a check with a fixed command, which only works on the node's machine."""
+    """Return a check whose `command` the user must run on the node's machine."""
     return Check(command, f"{look_for} (run it on {node})")
 
 

@@ -1,4 +1,9 @@
-"""The sizes and limits with which a pool gets more nodes, in the terms of its own settings."""
+"""Turns "add 2 nodes to this pool" into the numbers that a cloud's resize command needs.
+
+A pool is a group of like nodes, which consists of one or more of Cluster Autoscaler's node groups.
+The numbers depend on the cloud. On GKE the size counts for each zone, so a pool with 3 nodes in
+each of 3 zones needs size 4 to get 2 more nodes, and then gets 3.
+"""
 
 from collections import Counter
 from collections.abc import Mapping
@@ -16,16 +21,17 @@ class PoolResize(Record):
     """What to set so that a pool, or one of its several node groups, grows."""
 
     group: str
-    """Its name in Cluster Autoscaler's status; empty if it is not there."""
+    """The node group's name in Cluster Autoscaler's status; empty if it is not listed there."""
     now: int
-    """The number of nodes that it has or has ordered."""
+    """The number of nodes that the pool or group has now, including those that are on order."""
     size: int
     """The new size. On GKE, each zone gets it."""
     zones: int = 1
     """The number of zones that each get `size`."""
     minimum: int = 0
+    """The autoscaler's present minimum; 0 without an autoscaler."""
     maximum: int = 0
-    """The present limits; 0 without an autoscaler."""
+    """The autoscaler's present maximum; 0 without an autoscaler."""
     has_total: bool = False
     """Whether the limits are for all zones together, although `size` is for each."""
     is_part: bool = False
@@ -33,52 +39,83 @@ class PoolResize(Record):
 
     @property
     def added(self) -> int:
+        """The number of nodes that the resize adds."""
         return self.size * self.zones - self.now
 
     @property
     def limit(self) -> int:
-        """The new size as the minimum and the maximum count it."""
+        """The new size in the unit of `minimum` and `maximum`: for all zones, or for each."""
         return self.size * self.zones if self.has_total else self.size
 
     @classmethod
     def of(cls, pool: Pool, more: Mapping[str, int], cluster: ClusterView) -> Self:
-        """`more` has the number of new nodes for each zone, and under "" those for any zone."""
+        """Compute the resize that adds nodes to a pool.
+
+        `more` has the number of new nodes for each zone, and under "" those for any zone.
+        """
         count = sum(more.values())
         statuses = [status for group in pool.groups for status in group.statuses]
         if GKE_POOL in cluster.nodes[pool.nodes[0]].labels:
-            return cls._for_each_zone(pool, more, cluster)
+            return cls._of_gke_pool(pool, more, cluster)
         if not statuses:
-            return cls("", pool.target_size, pool.target_size + count)
-        zone = max(more)
+            return cls(group="", now=pool.target_size, size=pool.target_size + count)
+
+        # Grow a group that has the wanted zone in its name, and of those the one with most room.
+        zone = max(more)  # any named zone sorts after ""
         status = max(
             statuses,
             key=lambda s: (zone in s.name, s.health.max_size - s.health.cloud_provider_target),
         )
         health = status.health
-        is_part = bool(statuses[1:])
+        is_part = len(statuses) > 1
         now = health.cloud_provider_target if is_part else pool.target_size
-        limits = health.min_size, health.max_size
-        return cls(status.name, now, now + count, 1, *limits, is_part=is_part)
+        return cls(
+            group=status.name,
+            now=now,
+            size=now + count,
+            minimum=health.min_size,
+            maximum=health.max_size,
+            is_part=is_part,
+        )
 
     @classmethod
-    def _for_each_zone(cls, pool: Pool, more: Mapping[str, int], cluster: ClusterView) -> Self:
-        """Return a size that no zone exceeds now, because GKE would shrink that zone."""
-        sizes = Counter(cluster.nodes[name].labels.get(ZONE, "") for name in pool.nodes)
+    def _of_gke_pool(cls, pool: Pool, more: Mapping[str, int], cluster: ClusterView) -> Self:
+        """Compute the resize of a GKE pool, whose zones all get the same size."""
+        zone_sizes = Counter(cluster.nodes[name].labels.get(ZONE, "") for name in pool.nodes)
         groups = [group for group in (*pool.groups, *pool.empty_zones) if group.statuses]
-        for group in (group for group in groups if group.zone):
-            sizes[group.zone] = max(sizes[group.zone], target_of(group.statuses))
-        even = -(-(sizes.total() + sum(more.values())) // len(sizes))
-        size = max(even, *(now + (more.get(zone, 0) if zone else 0) for zone, now in sizes.items()))
+        for group in groups:
+            if group.zone:  # its target also counts the nodes that are on order
+                zone_sizes[group.zone] = max(zone_sizes[group.zone], target_of(group.statuses))
+        now = zone_sizes.total()
+
+        size = -(-(now + sum(more.values())) // len(zone_sizes))  # the average, rounded up
+        # No zone may need more than the new size. GKE would shrink a zone that has more now.
+        for zone, zone_size in zone_sizes.items():
+            new_in_zone = more.get(zone, 0) if zone else 0
+            size = max(size, zone_size + new_in_zone)
         if not groups:
-            return cls("", sizes.total(), size, len(sizes))
-        status = groups[0].statuses[0]
-        total = pool.total_maximum
-        minimum = status.health.min_size
-        maximum = total or max(part.health.max_size for group in groups for part in group.statuses)
-        if total:  # like the maximum, it is reported without the nodes of the other zones
-            parts = (part.health for group in groups for part in group.statuses)
+            return cls(group="", now=now, size=size, zones=len(zone_sizes))
+
+        statuses = [status for group in groups for status in group.statuses]
+        total_maximum = pool.total_maximum
+        if total_maximum:
+            # With limits for the whole pool, each zone reports them minus the other zones' nodes.
             minima = (
-                h.min_size + sizes.total() - h.cloud_provider_target for h in parts if h.min_size
+                status.health.min_size + now - status.health.cloud_provider_target
+                for status in statuses
+                if status.health.min_size
             )
             minimum = max(minima, default=0)
-        return cls(status.name, sizes.total(), size, len(sizes), minimum, maximum, bool(total))
+            maximum = total_maximum
+        else:
+            minimum = statuses[0].health.min_size
+            maximum = max(status.health.max_size for status in statuses)
+        return cls(
+            group=statuses[0].name,
+            now=now,
+            size=size,
+            zones=len(zone_sizes),
+            minimum=minimum,
+            maximum=maximum,
+            has_total=bool(total_maximum),
+        )

@@ -1,4 +1,10 @@
-"""Commands that change what cannot be patched: a pod, a Job, the Jobs of a CronJob, a claim."""
+"""Commands that change an immutable field by recreating a pod, a Job or a claim.
+
+For example, the cpu request of a Pending pod without a controller is changed by piping `kubectl
+get` through `kubectl patch --local` into `kubectl replace --force`. Users paste these commands, so
+they must not destroy work or data. That is checked when a command is built, and some commands check
+it again when they run.
+"""
 
 from collections.abc import Mapping, Sequence
 from functools import partial
@@ -23,6 +29,7 @@ from kschedx.model.cluster.references import ObjectIdentity
 from kschedx.model.snapshot.snapshot import Snapshot
 
 _MAX_DELETED_JOBS: Final = 20
+"""The most Jobs that one command names."""
 _COMPUTED_IN_POD: Final = {"spec": dict.fromkeys(("nodeName", "priority", "preemptionPolicy"))}
 """A merge patch that removes what the cluster has set. The API server rejects other values."""
 _UID_LABELS: Final = {
@@ -32,10 +39,16 @@ _COMPUTED_IN_JOB: Final = {
     "metadata": _UID_LABELS,
     "spec": {"selector": None, "template": {"metadata": _UID_LABELS}},
 }
+"""A merge patch that removes the selector and the labels that hold the old Job's uid."""
 
 
 def recreatable(target: ObjectIdentity, pod: Pod, snapshot: Snapshot) -> Object | None:
-    """Return the pod's CronJob, or the pod itself or its Job if nothing is lost with them."""
+    """Return the object `target`, if a command can safely patch or recreate it.
+
+    `target` is where the spec of `pod` comes from: the pod itself, its Job or its CronJob. Return
+    None for another kind or a missing object, for a pod that is not in the cluster yet, or if work
+    or data would be lost.
+    """
     kind = {recreated.kind_name: recreated for recreated in (Pod, Job, CronJob)}.get(target.kind)
     item = kind and snapshot.get(kind, f"{target.namespace}/{target.name}")
     if item is None or not (pod.metadata.uid and _loses_nothing(item, snapshot)):
@@ -48,26 +61,36 @@ def _loses_nothing(item: Object, snapshot: Snapshot) -> bool:
     pods = [item] if isinstance(item, Pod) else []
     if isinstance(item, Workload) and item.runs_to_completion:
         pods = list(pods_of(snapshot, item))
-        if item.has_ended or item.run_counts.succeeded or (item.run_counts.active and not pods):
+        has_unseen_pods = item.run_counts.active and not pods
+        if item.has_ended or item.run_counts.succeeded or has_unseen_pods:
             return False
-    owners = {member.metadata.uid for member in (item, *pods) if not runs_on_schedule(member)}
-    ephemeral = {
+    # A CronJob is only patched, so the claims that it owns stay.
+    deleted_uids = {member.metadata.uid for member in (item, *pods) if not runs_on_schedule(member)}
+    ephemeral_claims = {
         claim_name(pod, volume) for pod in pods for volume in pod.spec.volumes if volume.ephemeral
     }
-    return all(pod.pending for pod in pods) and not any(
-        claim.spec.volume_name and claim.name not in ephemeral
-        for claim in snapshot.all(PersistentVolumeClaim).values()
-        for owner in claim.metadata.owner_references
-        if owner.uid in owners
-    )
+    if not all(pod.pending for pod in pods):
+        return False
+    # The garbage collector deletes a claim together with its owner.
+    for claim in snapshot.all(PersistentVolumeClaim).values():
+        is_deleted = any(owner.uid in deleted_uids for owner in claim.metadata.owner_references)
+        if is_deleted and claim.spec.volume_name and claim.name not in ephemeral_claims:
+            return False
+    return True
 
 
 def recreate_command(item: Object, patch: Sequence[Operation], snapshot: Snapshot) -> str:
-    """Return the command that patches a pod, a Job or a CronJob, and replaces what is stuck."""
+    """Return the command that makes a JSON patch take effect in a pod, a Job or a CronJob.
+
+    A pod or Job is recreated with the patch; the result is empty if that would lose work or data.
+    A CronJob is patched, and its waiting Jobs, which have the old template, are deleted.
+    """
     if not runs_on_schedule(item):
+        if not _loses_nothing(item, snapshot):
+            return ""
         computed = _COMPUTED_IN_POD if isinstance(item, Pod) else _COMPUTED_IN_JOB
-        named = item.kind_name.lower(), item.name, "-n", item.namespace
-        return replace_command(named, patch, computed) if _loses_nothing(item, snapshot) else ""
+        arguments = item.kind_name.lower(), item.name, "-n", item.namespace
+        return replace_command(arguments, patch, computed)
     commands = [patch_command(item.kind_name, item.namespace, item.name, patch)]
     if stuck := jobs_to_delete(item, snapshot):
         commands.append(
@@ -92,28 +115,32 @@ def recreate_claim_command(
     be Pending, or else the pod `unused_by` must still wait for its first node.
     """
     namespace, _, name = claim.partition("/")
-    item = "pvc", name, "-n", namespace
+    arguments = "pvc", name, "-n", namespace
     metadata = {"annotations": dict.fromkeys(BINDING_ANNOTATIONS)}
     patch = {"metadata": metadata, "spec": {"volumeName": None, **spec}}
     if unused_by is None:
         is_unbound = [{"op": "test", "path": "/status/phase", "value": "Pending"}]
-        return replace_command(item, is_unbound, patch)
-    return join_commands([still_waits(unused_by), replace_command(item, patch)])
+        return replace_command(arguments, is_unbound, patch)
+    return join_commands([still_waits(unused_by), replace_command(arguments, patch)])
 
 
 def renew_claim_command(claim: str, template: str, unused_by: Pod | None = None) -> str:
-    """Return the command line that lets a StatefulSet make a claim without data anew.
+    """Return the command line that makes a StatefulSet recreate a claim that has no data.
+
+    It deletes the claim ("namespace/name") and its pod. `template` is the name of the
+    volumeClaimTemplate. The line first checks that the claim is Pending, or else that the pod
+    `unused_by` still waits for its first node.
 
     Nothing waits for a deletion, as kubectl hangs if the object is recreated before it looks.
     """
     namespace, _, name = claim.partition("/")
-    item = ("pvc", name, "-n", namespace)
-    pod = name.removeprefix(f"{template}-")
+    arguments = ("pvc", name, "-n", namespace)
+    pod_name = name.removeprefix(f"{template}-")  # a StatefulSet names its claims TEMPLATE-POD
     return join_commands(
         [
-            still_waits(unused_by) if unused_by else still_unbound(item),
-            kubectl("delete", *item, "--wait=false"),
-            kubectl("delete", "pod", pod, "-n", namespace, *IF_FOUND),
+            still_waits(unused_by) if unused_by else still_unbound(arguments),
+            kubectl("delete", *arguments, "--wait=false"),
+            kubectl("delete", "pod", pod_name, "-n", namespace, *IF_FOUND),
         ]
     )
 
@@ -124,13 +151,16 @@ def still_unbound(claim: Sequence[str]) -> str:
 
 
 def still_waits(pod: Pod) -> str:
-    """Return a command line that fails unless this very pod still waits for its first node."""
+    """Return a command line that fails unless the pod with this uid still waits for a node."""
     states = f"jsonpath={{.metadata.uid}}={pod.metadata.uid}", "condition=PodScheduled=false"
     check = partial(kubectl, "wait", "pod", pod.name, "-n", pod.namespace, "--timeout=0")
     return join_commands(check(f"--for={state}") for state in states)
 
 
 def copy_class_command(original: str, name: str, fields: Mapping[str, str] | None = None) -> str:
-    """Return the command line that copies a StorageClass. The copy is never the default."""
+    """Return the command line that copies a StorageClass as `name`, with changed `fields`.
+
+    The copy has no annotations, and so is never the default class.
+    """
     patch = {"metadata": {"name": name, "annotations": None, "labels": None}, **(fields or {})}
     return replace_command(("storageclass", original), patch, then=["create"])

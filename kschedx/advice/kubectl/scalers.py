@@ -1,4 +1,8 @@
-"""The change of an autoscaler's limits that holds a workload at a number of replicas."""
+"""How to scale a workload that has a HorizontalPodAutoscaler, and what that costs.
+
+The autoscaler would undo `kubectl scale`, so a fix changes its minimum or maximum instead. If the
+HPA is generated from another object, such as a KEDA ScaledObject, that object is changed.
+"""
 
 from collections.abc import Iterator
 from typing import NamedTuple
@@ -21,28 +25,36 @@ class ScalerEdit(NamedTuple):
     """A change of the limits of a workload's autoscaler."""
 
     name: str
+    """The object to change, such as "ScaledObject web"."""
     rows: tuple[Row, ...]
+    """The lines of the answer that show the change as a diff of the manifest."""
     command: str
-    """Empty if a deploy tool would undo it."""
+    """The patch command; empty if a deploy tool would undo the patch."""
 
 
 def scaler_edit(
     scaler: HorizontalPodAutoscaler, replicas: int, snapshot: Snapshot, *, grows: bool = False
 ) -> ScalerEdit:
-    """Return the change of limits that holds a workload at `replicas`."""
-    known, own_name = scaler_behind(scaler)
-    name = f"{known.kind} {own_name}"
-    limits = {}
+    """Return the change of the autoscaler's limits that brings its workload to `replicas`.
+
+    It sets the minimum if the workload `grows`, and otherwise the maximum. The other limit follows
+    if the minimum would be above the maximum.
+    """
+    scaler_type, scaler_name = scaler_behind(scaler)
+    name = f"{scaler_type.kind} {scaler_name}"
+    old_limits = {}
     if grows or scaler.minimum > replicas:
-        limits[known.minimum.removeprefix("spec.")] = scaler.minimum
+        old_limits[scaler_type.minimum.removeprefix("spec.")] = scaler.minimum
     if not grows or scaler.maximum < replicas:
-        limits[known.maximum.removeprefix("spec.")] = scaler.maximum
-    new_limits = dict.fromkeys(limits, replicas)
-    diff = diff_of(name, limits, new_limits, "spec")
-    edit = replace(diff.row, text=f"change {name}, as it undoes any other scaling")
-    source = managed_by(scaler, snapshot)  # KEDA copies the marks of its object to the HPA
-    rows = (source_row(source), edit) if source and known is HPA else (edit,)
-    command = patch_command(known.kind, scaler.namespace, own_name, {"spec": new_limits})
+        old_limits[scaler_type.maximum.removeprefix("spec.")] = scaler.maximum
+    new_limits = dict.fromkeys(old_limits, replicas)
+    diff = diff_of(name, old_limits, new_limits, "spec")
+    diff_row = replace(diff.row, text=f"change {name}, as it undoes any other scaling")
+    # KEDA copies the labels and annotations of its object to the HPA, so the HPA shows which
+    # tool deploys either of them.
+    source = managed_by(scaler, snapshot)
+    rows = (source_row(source), diff_row) if source and scaler_type is HPA else (diff_row,)
+    command = patch_command(scaler_type.kind, scaler.namespace, scaler_name, {"spec": new_limits})
     return ScalerEdit(name, rows, "" if source and source.reverts else command)
 
 
@@ -53,7 +65,10 @@ def lower_maximum_rows(
     item: Object | None,
     snapshot: Snapshot,
 ) -> Iterator[Row]:
-    """Yield what it costs to lower an autoscaler's maximum. It scales `item`, which is `name`."""
+    """Yield the Harm rows for lowering an autoscaler's maximum to `replicas`.
+
+    `item` is the object that it scales, if known, and `name` is that object's name for the user.
+    """
     limit = format_count(replicas, "replica")
     yield Row(Label.HARM, f"{name} cannot grow beyond {limit} in any later peak")
     if not isinstance(item, Workload):
@@ -63,7 +78,8 @@ def lower_maximum_rows(
     measure = deciding_measure(scaler, item, snapshot)
     if measure is None or measure.load is None:
         return
-    # The pods that stay get the load of those that stop.
+    # The load is the metric's value divided by its target. The pods that stay get the load of
+    # those that stop.
     ready = sum(pod.ready for pod in pods_of(snapshot, item))
     load = round(measure.load * ready / replicas, 1)
     if load > 1:

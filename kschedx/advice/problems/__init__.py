@@ -1,5 +1,8 @@
-"""The problems that commands ask about: who is to blame, how a fix is tested, and how it is worded.
+"""The problems for which commands want fixes, such as a Pending pod or a stuck rollout.
 
-Begin with `pod.py`, the problem of `why`, and `risk.py`, that of `try` and the simulations. Each
-hands an incident to the remedies: `pod_incident.py` and `change_incident.py`.
+A problem is a subclass of `AdviceProblem` (`advice/pipeline.py`). It says how possible fixes are
+proposed, simulated and put into words in its situation. Open `pod.py` first, for a pod that waits
+now (`kschedx why`), and then `risk.py`, for a planned change (`kschedx try` and the simulations).
+These two describe the trouble to the remedies, which propose the fixes, as an incident: see
+`pod_incident.py` and `change_incident.py`.
 """

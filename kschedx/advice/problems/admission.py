@@ -1,4 +1,9 @@
-"""AdmissionProblem: a workload that Kueue does not admit."""
+"""Finds and describes the fixes for a job that Kueue does not admit.
+
+The fixes are changes of Kueue's objects or of the job, such as a higher quota, which are tested by
+replaying the admission, and manual steps, which cannot be tested. `advise` in `advice/pipeline.py`
+calls the methods of the class.
+"""
 
 from collections.abc import Iterable, Iterator, Sequence
 
@@ -11,7 +16,8 @@ from kschedx.advice.kubectl.checks import Check
 from kschedx.advice.kubectl.diffs import source_row
 from kschedx.advice.pipeline import AdviceProblem
 from kschedx.advice.remedies.diagnosis_steps.proposals import lead_steps
-from kschedx.advice.remedies.queues.kueue import AdmissionSolver, QueueingChange, is_repair
+from kschedx.advice.remedies.queues.kueue import AdmissionSolver, is_repair
+from kschedx.advice.remedies.queues.kueue_changes import QueueingChange
 from kschedx.advice.remedies.queues.kueue_steps import (
     admission_steps,
     check_controller,
@@ -29,26 +35,38 @@ from kschedx.model.cluster.managed_by import managed_by
 
 
 class AdmissionProblem(AdviceProblem):
-    """The problem of `why` and `check` for such a workload."""
+    """A Kueue Workload that is not admitted, as `kschedx why` or `kschedx check` has found it."""
 
     evidence: AdmissionEvidence
     diagnosis: AdmissionDiagnosis
     leads: Sequence[Lead] = ()
+    """Findings on which component may be at fault, such as a Kueue controller that is down."""
 
     def propose(self, review: Review) -> Iterator[Candidate]:
         yield from map(Candidate.of_manual_step, self._manual_steps())
         for tried in AdmissionSolver(self.evidence, self.diagnosis).run(review):
             step = tried.change.made
-            found = Candidate((tried.change,), steps=(step,), dry_run_victims=tried.evicts)
-            yield replace(found, repairs_cause=is_repair(step.code)).with_outcome(tried.outcome)
+            candidate = Candidate(
+                (tried.change,),
+                steps=(step,),
+                dry_run_victims=tried.evicts,
+                repairs_cause=is_repair(step.code),
+            )
+            yield candidate.with_outcome(tried.outcome)
 
     def _manual_steps(self) -> Iterable[ManualStep]:
-        """If Kueue is at fault, the steps of its lead replace the advice to wait or to read."""
-        own = admission_steps(self.diagnosis, self.evidence)
-        if (stuck := next((lead for lead in self.leads if lead.outlook), None)) is None:
-            return own
+        """Return the steps that cannot be simulated.
+
+        If a lead shows that Kueue itself is stuck, its repair replaces the steps that change
+        nothing, such as waiting.
+        """
+        usual_steps = admission_steps(self.diagnosis, self.evidence)
+        # A lead has an outlook if it changes what happens when nobody acts.
+        stuck = next((lead for lead in self.leads if lead.outlook), None)
+        if stuck is None:
+            return usual_steps
         repairs = [check_controller()] if stuck.code == "actor-unknown" else lead_steps(stuck)
-        return *repairs, *(step for step in own if step.changes)
+        return *repairs, *(step for step in usual_steps if step.changes)
 
     def word(self, candidate: Candidate) -> Fix:
         change = candidate.edits[0]
@@ -60,10 +78,12 @@ class AdmissionProblem(AdviceProblem):
         if change.ask:
             rows.append(Row(Label.ASK, change.ask))
         if change.item and (source := managed_by(change.item, self.evidence.snapshot)):
+            # A deploy tool manages the object, and may revert a direct patch.
             rows.append(source_row(source))
             command = "" if source.reverts else step.command
             step = replace(step, deployed_by=source.name, command=command)
         for diff in change.diffs:
+            # If there is a command, only --details shows the diff.
             lines = diff.place, *diff.lines
             rows.append(Row(Label.IN_GIT, "", lines, is_detail=bool(step.command)))
         if not (step.command or change.diffs):
@@ -72,8 +92,9 @@ class AdmissionProblem(AdviceProblem):
         return fix.with_description(capitalized(step.message), rows)
 
     def with_remarks(self, fixes: Fixes) -> Fixes:
-        read = describe_workload(self.evidence)
-        return fixes.or_check(Check(read.confirm, read.look_for))
+        """If there is no fix, suggest the command that describes the Workload."""
+        step = describe_workload(self.evidence)
+        return fixes.or_check(Check(step.confirm, step.look_for))
 
 
 def _with_manifest_check(step: Step, evidence: AdmissionEvidence) -> Step:

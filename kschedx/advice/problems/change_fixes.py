@@ -1,4 +1,9 @@
-"""What the search has found for a change."""
+"""The result of the search for fixes for one risk of a planned change.
+
+A risk is something bad that the simulation of the change has shown, such as a rollout that gets
+stuck. Besides the fixes, the result has what the answer says about the search, such as the kinds of
+edits that were tried in vain, and the parts of the change that are to blame.
+"""
 
 from collections.abc import Mapping
 from typing import Self
@@ -17,16 +22,17 @@ class ChangeFixes(Fixes, kw_only=True):
     is_for_stop: bool = False
     """Whether the risk is a rollout or a drain that gets stuck."""
     runs: Mapping[Edits, RolloutRun] = field(default_factory=dict)
-    """The stuck rollout with the edits of each fix."""
+    """For the edits of each fix, the simulation of the stuck rollout with those edits."""
     failed: tuple[FailedEdits, ...] = ()
-    """For each kind of edits that never helped it, the last trial and why that failed."""
+    """For each kind of edits that never helped the rollout, the last attempt and why it failed."""
     later_obstacle: Row | None = None
-    """What would stop it once its first obstacle is gone."""
+    """A line of the answer on what would stop the rollout once its first obstacle is gone."""
     blamed: tuple[BlamedPart, ...] = ()
+    """The parts of the user's change that cause the risk."""
     rows: tuple[Row, ...] = ()
-    """The rows that name those parts of the change."""
+    """The lines of the answer that name the parts in `blamed`."""
 
     @classmethod
     def of(cls, fixes: Fixes) -> Self:
-        """Return the fixes of any problem with these fields."""
+        """Copy plain `Fixes` into this class. The additional fields keep their defaults."""
         return cls(**{name: getattr(fixes, name) for name in fixes.__struct_fields__})

@@ -1,4 +1,9 @@
-"""ChangeIncident: a risk of the user's change, whose fixes are simulated with the whole change."""
+"""Searches for the fixes for one risk of a planned change, such as a rollout that gets stuck.
+
+The `Goal` is that the risk goes away. Remedies (`advice/remedies`) propose edits, such as a lower
+request or more nodes. Each proposal becomes a `Trial`: the user's whole change is simulated again
+with those edits. A trial that works gives a `Candidate`, a possible fix. Start reading at `solve`.
+"""
 
 from collections.abc import Iterable, Iterator, Sequence
 from functools import partial
@@ -44,7 +49,8 @@ from kschedx.replay.simulate.experiment import Wanted
 from kschedx.replay.simulate.outcome import Outcome
 from kschedx.replay.simulate.webhook_endpoints import EndpointRefusal
 
-_MAX_REFUSED: Final = 2
+_MAX_REFUSED_WORKLOADS: Final = 2
+"""The most workloads with refused pods for which one goal gets fixes."""
 
 
 def has_remedies(code: RiskCode) -> bool:
@@ -53,7 +59,10 @@ def has_remedies(code: RiskCode) -> bool:
 
 
 class ChangeIncident(Incident):
-    """The incident of `try`, of the simulations, and of the rollouts of `check`."""
+    """What the remedies see of a workload that lacks pods after the user's change.
+
+    It serves `kschedx try`, the simulations, and the rollouts of `kschedx check`.
+    """
 
     is_foreseen = True
     is_tested_with_change = True
@@ -96,15 +105,16 @@ class ChangeIncident(Incident):
     def can_make(self, edit: Edit) -> bool:
         goal = self.goal
         if isinstance(edit, AddNode | DeletePods):
-            return False  # their remedies size them for the whole change
-        if isinstance(edit, NodeEdit) and edit.node in self._changed_nodes:
+            # Their remedies propose them separately, with enough room for the whole change.
             return False
+        if isinstance(edit, NodeEdit) and edit.node in self._changed_nodes:
+            return False  # the change closes or removes that node on purpose
         if isinstance(edit, ReduceReplicas):
-            return goal.owner in goal.run.world.subjects
+            return goal.owner in goal.run.world.subjects  # the workloads that the change writes
         if isinstance(edit, PodEdit) and not goal.has_editable_template:
             return False
-        found = self.investigation
-        is_allowed = found is None or proposer_for(found.diagnosis).allows((edit,))
+        investigation = self.investigation
+        is_allowed = investigation is None or proposer_for(investigation.diagnosis).allows((edit,))
         return is_allowed and edit.can_be_made_in(self.cluster)
 
     @cached_property
@@ -112,11 +122,16 @@ class ChangeIncident(Incident):
         return changed_nodes(self.goal)
 
     def note_failure(self, code: str, message: str, reason: str) -> None:
-        self.goal.impossible[code,] = FailedEdits((code,), message, reason)
+        codes = (code,)
+        self.goal.impossible[codes] = FailedEdits(codes, message, reason)
 
 
 class ChangeSolver(Solver[Trial]):
-    """The search that simulates the change with each proposal against one risk."""
+    """The search that simulates the change with each proposal against one risk.
+
+    It adds the fixes that work to `goal.working`, and collects the proposals that cannot be
+    simulated in `manual_steps`.
+    """
 
     def __init__(self, goal: Goal, review: Review, proposals: Iterable[Proposal] = ()) -> None:
         self.goal = goal
@@ -132,6 +147,7 @@ class ChangeSolver(Solver[Trial]):
             trial = self._trial_of(proposal)
             if not (trial and trial.edits and are_supported(trial.edits, goal.cluster.snapshot)):
                 continue
+            # A simulation is costly, so skip a fix for which the answer has no place left.
             if goal.drain or would_be_shown(goal.kind_of(trial), goal.working):
                 yield trial
             else:
@@ -144,24 +160,34 @@ class ChangeSolver(Solver[Trial]):
         if not isinstance(proposal, Candidate):
             return Trial(proposal)
         if step := proposal.manual_step:
-            # The diagnosis cannot know that the change closes or removes nodes on purpose.
+            # The step comes from a diagnosis, which cannot know that the change closes or removes
+            # nodes on purpose. So it is only offered if the change leaves the nodes alone.
             if step.changes and not step.edits and not changed_nodes(self.goal):
-                self.manual_steps.append(Candidate.of_manual_step(self._beforehand(step)))
+                self.manual_steps.append(
+                    Candidate.of_manual_step(self._without_premature_commands(step))
+                )
             return None
         if proposal.harm:
             return None
         return Trial(proposal.edits, model=proposal, is_exact=proposal.outcome is not None)
 
-    def _beforehand(self, step: ManualStep) -> ManualStep:
-        """Return a step without the commands that name the simulated pod, or patch its template."""
-        found = self.goal.investigation
-        pod_name = found.evidence.pod.name if found else ""
+    def _without_premature_commands(self, step: ManualStep) -> ManualStep:
+        """Return the step without the commands that cannot be run before the change is made.
+
+        Those are the commands that delete pods, name the simulated pod, or patch its template.
+        """
+        investigation = self.goal.investigation
+        pod_name = investigation.evidence.pod.name if investigation else ""
         if step.in_template or step.deleted_pods or pod_name in step.command:
             step = replace(step, command="")
         return replace(step, confirm="") if pod_name in step.confirm else step
 
     def replay(self, trial: Trial) -> Candidate | None:
-        """Return the fix for all workloads with the cause, or else that for the first one."""
+        """Return the fix that the trial gives; None if its edits do not work.
+
+        Other workloads may have the same risk from the same cause. If the edits do not help them
+        all, the fix is only for the goal's own workload.
+        """
         goal = self.goal
         fix = self._replay(trial)
         if fix is None and goal.alike and goal.simulate(trial).reaches_own_goal:
@@ -169,40 +195,51 @@ class ChangeSolver(Solver[Trial]):
         return fix
 
     def _replay(self, trial: Trial) -> Candidate | None:
+        """Find the mildest amounts with which the edits work, and return that fix, or None."""
         goal = self.goal
         edits = trial.edits
         is_enough = partial(goal.is_as_good, trial)
         if not (trial.scenario or trial.is_exact):
-            effects = (goal.run.result.reader.effect(each.owner) for each in (goal, *goal.alike))
-            edits = fitted(edits, is_enough, sum(effect.wanted for effect in effects))
+            reader = goal.run.result.reader
+            wanted_pods = sum(reader.effect(each.owner).wanted for each in (goal, *goal.alike))
+            edits = fitted(edits, is_enough, wanted_pods)
         if not (edits and is_enough(edits)):
-            if (stuck := goal.simulate(trial).first_failing.rollout) is not None:
-                failure = Candidate(trial.edits)
-                goal.failed[failure.codes] = FailedEdits(
-                    failure.codes, failure.message, stuck.run.ending
-                )
+            self._record_failure(trial)
             return None
         if any(map(is_deep_cut, edits)) and not (goal.rollout or goal.run.world.subjects):
+            # Nobody halves the request of a sound workload to get through a drain.
             self.review.reject(Candidate(trial.edits), DEEP_CUT)
-            return None  # nobody halves the request of a sound workload to get through a drain
-        pods = goal.rollout and goal.rollout.worst.new
-        pod = pods[0].pod if pods else goal.pod(trial.owner)
-        limits = limit_rows(edits, is_enough, pod, goal.cluster)
-        rows = list(limits)
-        deeper = edits if trial.is_exact else self._lasting(replace(trial, edits=edits))
-        if deeper != edits:
-            edits = deeper
+            return None
+
+        new_pods = goal.rollout and goal.rollout.worst.new
+        pod = new_pods[0].pod if new_pods else goal.pod(trial.owner)
+        rows = list(limit_rows(edits, is_enough, pod, goal.cluster))
+        lasting_edits = (
+            edits if trial.is_exact else self._edits_that_last(replace(trial, edits=edits))
+        )
+        if lasting_edits != edits:
+            edits = lasting_edits
             rows.append(FOR_NEXT_ROLLOUT)
         fix = goal.tested(replace(trial, edits=edits)).with_rows(*rows)
         if not (fix.harm or any(other.edits == edits for other in goal.working)):
             goal.working.append(fix)
         return fix
 
-    def _lasting(self, trial: Trial) -> Edits:
+    def _record_failure(self, trial: Trial) -> None:
+        """Remember how a rollout ends with edits that do not help, so that the report can tell."""
+        rollout = self.goal.simulate(trial).first_failing.rollout
+        if rollout is None:
+            return
+        failure = Candidate(trial.edits)
+        codes = failure.codes
+        self.goal.failed[codes] = FailedEdits(codes, failure.message, rollout.run.ending)
+
+    def _edits_that_last(self, trial: Trial) -> Edits:
         """Return the trial's edits, with a lower request if the next rollout needs that."""
         goal = self.goal
-        is_cut = isinstance(trial.edits[0], LowerRequest)
-        if not is_cut or goal.simulate(trial).next_rollout is None:
+        lowers_request = isinstance(trial.edits[0], LowerRequest)
+        # `next_rollout` is what stops the rollout after this one, or None if nothing does.
+        if not lowers_request or goal.simulate(trial).next_rollout is None:
             return trial.edits
 
         def lasts(edits: Edits) -> bool:
@@ -212,27 +249,31 @@ class ChangeSolver(Solver[Trial]):
         return lasting(trial.edits, lasts)
 
     def is_first(self, fix: Candidate) -> bool:
+        """Return whether a fix is good enough to come first, so that later trials get less work."""
         if self.goal.drain is not None:
             return len(fix.edits) == 1  # a later trial may show that a step is needless
         return fix.complete and (self.goal.rollout is None or not any(fix.losses()))
 
 
 def solve(goal: Goal, review: Review) -> list[Candidate]:
-    """Return the edits that reach one goal, the harmful ones last."""
-    found = list(_for_refused_pods(goal, review))
+    """Return the candidates for one goal. Those that are harmful or not simulated come last."""
+    candidates = list(_fixes_for_refused_pods(goal, review))
     stuck = goal.rollout
     if stuck and stuck.run.refusals:
+        # The API server refuses new pods. The remedies are only asked if other pods are not Ready
+        # either, and ending the refusal is not enough.
         is_only_refused = not stuck.worst.not_ready
-        if is_only_refused or any(fix.complete for fix in found):
-            return found
+        if is_only_refused or any(fix.complete for fix in candidates):
+            return candidates
 
     searched = _search_remedies(goal, review)
-    working = [each for each in searched if each.replayed and not each.harm]
-    found += working
+    working = [fix for fix in searched if fix.replayed and not fix.harm]
+    candidates += working
+    # The block ends early if it uses up its allowance of work.
     with Allowance(SearchKind.FURTHER_FIXES):
-        for edits in _worth_extending(goal, working, review):
-            found += _without_losses(goal, edits, found, review)
-    return [*found, *(each for each in searched if each.harm or not each.replayed)]
+        for edits in _edits_worth_extending(goal, working, review):
+            candidates += _fixes_without_losses(goal, edits, candidates, review)
+    return [*candidates, *(fix for fix in searched if fix.harm or not fix.replayed)]
 
 
 def _search_remedies(goal: Goal, review: Review) -> list[Candidate]:
@@ -256,21 +297,27 @@ def _search_remedies(goal: Goal, review: Review) -> list[Candidate]:
                 yield from remedy.revise(incident)
 
     limits = SearchLimits(max_per_kind=1, with_details=goal.wants_all)
-    found = []
+    candidates = []
     for source in (proposals(), revisions()):
         solver = ChangeSolver(goal, review, source)
-        found += search(solver, SearchLimits() if goal.drain else limits, review)
-        found += solver.manual_steps
+        candidates += search(solver, SearchLimits() if goal.drain else limits, review)
+        candidates += solver.manual_steps
     if any(fix.complete for fix in goal.working):
-        found = list(_beside_simulated_fix(found, review.problem))
+        candidates = list(_drop_needless_manual_steps(candidates, review.problem))
     kept = {fix.edits for fix in goal.working}  # a revision may have withdrawn some
-    return [each for each in found if each.harm or not each.replayed or each.edits in kept]
+    return [
+        candidate
+        for candidate in candidates
+        if candidate.harm or not candidate.replayed or candidate.edits in kept
+    ]
 
 
-def _beside_simulated_fix(found: Sequence[Candidate], facts: ProblemFacts) -> Iterator[Candidate]:
-    """Yield the candidates, with only those manual steps that the simulated fixes leave open."""
-    simulated_kinds = {each.remedy_kind for each in found if each.complete and not each.harm}
-    for candidate in found:
+def _drop_needless_manual_steps(
+    candidates: Sequence[Candidate], facts: ProblemFacts
+) -> Iterator[Candidate]:
+    """Yield the candidates, without the manual steps that a simulated fix makes needless."""
+    simulated_kinds = {fix.remedy_kind for fix in candidates if fix.complete and not fix.harm}
+    for candidate in candidates:
         step = candidate.manual_step
         if step is None:
             yield candidate
@@ -279,69 +326,89 @@ def _beside_simulated_fix(found: Sequence[Candidate], facts: ProblemFacts) -> It
         elif not facts.waits_for_old_pods:
             yield candidate
         elif step.remedy.is_repair:
-            # The diagnosis has not tested whether the rollout is only in its own way.
+            # The rollout may only be blocked by its own old pods, which the diagnosis has not
+            # tested. So the repair is not known to remove the cause.
             yield replace(candidate, repairs_cause=False)
 
 
-def _for_refused_pods(goal: Goal, review: Review) -> Iterator[Candidate]:
-    """Yield the fixes that end the refusal of new pods. A drain may wait for several."""
+def _fixes_for_refused_pods(goal: Goal, review: Review) -> Iterator[Candidate]:
+    """Yield the fixes for new pods that the API server refuses, as for a full quota.
+
+    A drain may wait for the refused pods of several workloads. Each then gets only its best fix.
+    """
+    # The first refusal of the workload at risk, if it has one.
     refusals = dict(zip([goal.owner], goal.without_edits.refusals, strict=False))
     if blockers := goal.blockers:
-        refusals = {
-            o: why for key in blockers.pods for o, why in blockers.stuck.refusals(key).items()
-        }
+        # For a blocked drain, it is the refusals behind the blocked pods that count.
+        refusals = {}
+        for key in blockers.pods:
+            refusals.update(blockers.stuck.refusals(key))
     # If a webhook has lost its pod, it is that pod which needs the fix.
-    owners = (owner for owner, why in refusals.items() if not isinstance(why, EndpointRefusal))
+    owners = (
+        owner for owner, refusal in refusals.items() if not isinstance(refusal, EndpointRefusal)
+    )
     offered: list[Edits] = []
-    for owner in islice(owners, _MAX_REFUSED):
-        found = list(for_refused_pod(goal, owner, review))
-        for fix in _best(found, review) if goal.drain else found:
-            if fix.edits not in offered:  # one webhook may refuse them all
+    for owner in islice(owners, _MAX_REFUSED_WORKLOADS):
+        fixes = list(for_refused_pod(goal, owner, review))
+        if goal.drain:
+            fixes = _keep_best(fixes, review)
+        for fix in fixes:
+            if fix.edits not in offered:  # one webhook may refuse the pods of all workloads
                 yield replace(fix, is_for_second_cause=bool(offered and goal.drain))
             offered.append(fix.edits)
 
 
-def _best(found: Sequence[Candidate], review: Review) -> list[Candidate]:
-    return sorted(found, key=lambda each: sort_key(each, review.problem))[:1]
+def _keep_best(fixes: Sequence[Candidate], review: Review) -> list[Candidate]:
+    """Return a list with only the best of the fixes; empty if there is none."""
+    return sorted(fixes, key=lambda fix: sort_key(fix, review.problem))[:1]
 
 
-def _worth_extending(goal: Goal, found: Sequence[Candidate], review: Review) -> list[Edits]:
-    """Return the edits of the best fix for what is stuck, and those of a rollout's new nodes."""
-    best = [fix.edits for fix in _best(found, review)]
+def _edits_worth_extending(goal: Goal, fixes: Sequence[Candidate], review: Review) -> list[Edits]:
+    """Return the sets of edits to check for whether they leave another workload down.
+
+    For a stuck drain, that is the best fix. For a stuck rollout, it is the best fix and those that
+    only add nodes, or the empty set of edits if there is no fix. Other risks get no such check.
+    """
+    best = [fix.edits for fix in _keep_best(fixes, review)]
     if goal.rollout is None:
         return best if goal.drain else []
-    nodes = [fix.edits for fix in found if fix.codes == (AddNode.code,)]
-    return list(dict.fromkeys(best + nodes)) or [()]
+    with_new_nodes = [fix.edits for fix in fixes if fix.codes == (AddNode.code,)]
+    return list(dict.fromkeys(best + with_new_nodes)) or [()]
 
 
-def _without_losses(
-    goal: Goal, edits: Edits, found: Sequence[Candidate], review: Review
+def _fixes_without_losses(
+    goal: Goal, edits: Edits, known: Sequence[Candidate], review: Review
 ) -> Iterator[Candidate]:
-    """Yield a fix for what is stuck with more edits, if it leaves a workload down."""
-    best = goal.simulate(Trial(edits))
+    """Yield further fixes for a stuck rollout or drain, if `edits` leave a workload down.
+
+    These fixes also protect that workload, as by making room for its pods. Those that are `known`
+    already are left out.
+    """
+    with_edits = goal.simulate(Trial(edits))
+    # Flags that only let kubectl start a drain prevent no harm, so then any harm counts.
     is_refused = goal.risk.code is RiskCode.REFUSED
-    only_flags = is_refused and [edit.code for edit in edits] == [AddDrainOptions.code]
+    only_adds_flags = is_refused and [edit.code for edit in edits] == [AddDrainOptions.code]
     losses = (
-        r
-        for r in best.risks
-        if r.effect and r.effect.is_harmed and (only_flags or r.effect.ends_down)
+        risk
+        for risk in with_edits.risks
+        if risk.effect and risk.effect.is_harmed and (only_adds_flags or risk.effect.ends_down)
     )
-    if (loss := next(losses, None)) is None:
+    loss = next(losses, None)
+    if loss is None:
         return
-    # The rollout may need no other edit once it has the room.
-    base = best if goal.drain else goal.without_edits
-    further = Goal(loss, base.run, goal.options, best.risks)
-    for candidate in chain(for_preemption(further), more_room(further)):
-        if (
-            isinstance(candidate, Trial)
-            and candidate.edits
-            and (fix := ChangeSolver(further, review).replay(candidate))
-        ):
-            run = further.simulate(replace(candidate, edits=fix.edits)).run
-            made = *steps_for_edits(fix.edits, goal.pod(), goal.cluster), *base.trial.steps
-            both = Trial((*fix.edits, *base.trial.edits), scenario=run.scenario, steps=made)
-            if (
-                all(both.edits != other.edits for other in found)
-                and goal.simulate(both).reaches_goal
-            ):
-                yield goal.tested(both)
+
+    # A drain keeps `edits`. A rollout may need no other edit once it has the room.
+    base = with_edits if goal.drain else goal.without_edits
+    loss_goal = Goal(loss, base.run, goal.options, with_edits.risks)
+    for proposal in chain(for_preemption(loss_goal), more_room(loss_goal)):
+        if not (isinstance(proposal, Trial) and proposal.edits):
+            continue
+        fix = ChangeSolver(loss_goal, review).replay(proposal)
+        if fix is None:
+            continue
+        run = loss_goal.simulate(replace(proposal, edits=fix.edits)).run
+        steps = *steps_for_edits(fix.edits, goal.pod(), goal.cluster), *base.trial.steps
+        combined = Trial((*fix.edits, *base.trial.edits), scenario=run.scenario, steps=steps)
+        is_new = all(combined.edits != other.edits for other in known)
+        if is_new and goal.simulate(combined).reaches_goal:
+            yield goal.tested(combined)

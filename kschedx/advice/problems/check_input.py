@@ -1,4 +1,9 @@
-"""The advice on what `check` was given: input that is not rendered, and no cluster."""
+"""Advice on the input of `kschedx check`, when that may be at fault rather than a manifest.
+
+With --no-cluster, the nodes are only assumed, so a pod may fit nowhere just because too few are
+assumed. And input that is not rendered yet, such as a template, cannot be checked. In both cases,
+the fix is to call `check` differently.
+"""
 
 from collections.abc import Iterator, Sequence
 from typing import Final
@@ -25,7 +30,7 @@ _SET_NODES: Final = ManualStep(
 
 
 class AssumedClusterProblem(CorrectedProblem):
-    """A problem in a cluster that is only assumed. The real one may have more nodes."""
+    """A problem in the made-up cluster of --no-cluster. The real one may have more nodes."""
 
     lacks_node: bool = False
     """Whether it is known without a search that another node would help."""
@@ -35,20 +40,26 @@ class AssumedClusterProblem(CorrectedProblem):
         return replace(self.inner.facts, is_cluster_assumed=True)
 
     def propose(self, review: Review) -> Iterator[Candidate]:
-        found = list(super().propose(review))
-        yield from found
-        if self.lacks_node or any(each.needs_consent and not each.harm for each in found):
+        candidates = list(super().propose(review))
+        yield from candidates
+        # A fix that needs someone else's consent, such as adding nodes, points to the cluster.
+        if self.lacks_node or any(fix.needs_consent and not fix.harm for fix in candidates):
             yield Candidate.of_manual_step(_SET_NODES)
 
 
 def fixes_for_unrendered(commands: Sequence[str], known: Sequence[Fix]) -> tuple[Fix, ...]:
-    """Return the fixes for objects that must be rendered, each with one of the commands."""
+    """Return the `known` fixes, and one more that tells the user to render the input first.
+
+    `commands` has the command that renders each object. The new fix follows those that are shown
+    by default. If they fill all places, only --details shows it.
+    """
     action = f"Render {inflect(len(commands), 'it', 'them')}, and check the output"
     steps = [reading_step(action, command) for command in dict.fromkeys(commands)]
-    render = Candidate((steps[0],), steps=tuple(s.instructions for s in steps), replayed=False)
-    rendering = advise(ManualProblem([render])).items[0]
+    instructions = tuple(step.instructions for step in steps)
+    candidate = Candidate((steps[0],), steps=instructions, replayed=False)
+    render_fix = advise(ManualProblem([candidate])).items[0]
     shown = [fix for fix in known if not fix.is_detail]
     details = [fix for fix in known if fix.is_detail]
     if len(shown) >= MAX_SHOWN:
-        rendering = replace(rendering, rule=NO_PLACE.name)
-    return *shown, rendering, *details
+        render_fix = replace(render_fix, rule=NO_PLACE.name)
+    return *shown, render_fix, *details

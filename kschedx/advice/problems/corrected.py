@@ -1,4 +1,10 @@
-"""The problems of a change that its author can correct, or work around."""
+"""Adds the corrections of the user's own change to the fixes for a problem that it causes.
+
+If a new manifest misspells a nodeSelector, the best fix is to correct that field, and not to label
+a node. Such corrections are searched for beforehand (`advice/remedies/corrections`), and
+`CorrectedProblem` offers them together with the usual candidates, which are possible fixes.
+`advise` in `advice/pipeline.py` calls the methods of both classes here.
+"""
 
 from __future__ import annotations
 
@@ -18,38 +24,44 @@ from kschedx.diagnosis.rows.row import Label, Row, not_simulated
 
 
 class CorrectedProblem(AdviceProblem):
-    """Another problem, with the corrections of the change as further candidates."""
+    """A wrapper of the problem `inner` that also proposes the corrections of the user's change."""
 
     inner: AdviceProblem
     corrected: Corrected | None = None
+    """The corrections that were found; None if there are none."""
     reword: Callable[[Fix], Fix] = lambda fix: fix
     """The function that puts a fix of `inner` into the author's terms, as for manifests."""
     _corrections: list[Candidate] = field(default_factory=list)
+    """The candidates that `propose` took from `corrected`. They have been simulated already."""
 
     @cached_property
     def facts(self) -> ProblemFacts:
         return self.inner.facts
 
     def _is_correction(self, candidate: Candidate) -> bool:
-        return any(candidate.edits is each.edits for each in self._corrections)
+        # Candidates are copied on their way through `advise`, but keep the same tuple of edits.
+        return any(candidate.edits is correction.edits for correction in self._corrections)
 
     def propose(self, review: Review) -> Iterator[Candidate]:
+        """Yield the corrections of mistakes, and then the candidates of `inner`.
+
+        As a last resort, also propose to give up the part of the change that is to blame, although
+        that part is no mistake.
+        """
         corrected = self.corrected or Corrected()
         self._corrections[:] = corrected.first
         yield from corrected.first
 
         has_whole_fix = bool(corrected.first)
         for candidate in self.inner.propose(review):
-            provides = candidate.complete and set(candidate.codes) == {ProvideKeys.code}
-            yield replace(candidate, keeps_purpose=provides and corrected.may_be_meant)
-            has_whole_fix |= _is_whole(candidate, review)
+            # The author may really want the new ConfigMap or Secret key, and only has to create it.
+            provides_keys = candidate.complete and set(candidate.codes) == {ProvideKeys.code}
+            yield replace(candidate, keeps_purpose=provides_keys and corrected.may_be_meant)
+            has_whole_fix |= _is_whole_fix(candidate, review)
 
-        # Giving up a part of the change takes another assessment, so it is only a last resort.
-        if (
-            corrected.take_back
-            and not corrected.first
-            and (corrected.holds_up_other or not has_whole_fix)
-        ):
+        # `take_back` is costly, because it simulates the whole change again.
+        needs_last_resort = not corrected.first and (corrected.holds_up_other or not has_whole_fix)
+        if corrected.take_back and needs_last_resort:
             self._corrections[:] = corrected.take_back()
             yield from self._corrections
 
@@ -68,21 +80,25 @@ class CorrectedProblem(AdviceProblem):
         for tried in self.corrected.tried:
             if tried.candidate.edits is candidate.edits:
                 return tried.worded(candidate)
-        return _worded_way_out(candidate)
+        return _describe_workaround(candidate)
 
     def with_remarks(self, fixes: Fixes) -> Fixes:
         return self.inner.with_remarks(fixes)
 
 
 class RefusedFieldProblem(ManualProblem):
-    """A refused field, whose ways out are known."""
+    """A field that the API server refuses. The caller already knows the possible fixes."""
 
     def word(self, candidate: Candidate) -> Fix:
-        return _worded_way_out(candidate)
+        return _describe_workaround(candidate)
 
 
-def _worded_way_out(candidate: Candidate) -> Fix:
-    """Return a workaround with its result and its harm. Any other step has its own words."""
+def _describe_workaround(candidate: Candidate) -> Fix:
+    """Return the candidate as a fix, with rows on its result and harm if it is a workaround.
+
+    A workaround is a series of commands after which the API server accepts a refused change, such
+    as deleting the object first. Any other manual step already has its text.
+    """
     step = candidate.manual_step
     outcome = candidate.outcome
     if not isinstance(step, WorkAroundRefusal):
@@ -99,12 +115,12 @@ def _worded_way_out(candidate: Candidate) -> Fix:
     else:
         doubt = Row(Label.UNSURE, "whether the pods then become Ready")
         rows = [not_simulated("the manifest is accepted"), doubt]
-    rows += (Row(Label.HARM, each) for each in candidate.drawbacks)
+    rows += (Row(Label.HARM, drawback) for drawback in candidate.drawbacks)
     return Fix.of(candidate).with_description(step.action, rows)
 
 
-def _is_whole(candidate: Candidate, review: Review) -> bool:
-    """Return whether a candidate removes the risk for all workloads, at no price."""
+def _is_whole_fix(candidate: Candidate, review: Review) -> bool:
+    """Return whether a candidate removes the risk for all workloads, is harmless, and is shown."""
     is_harmless = not (
         candidate.harm or candidate.drawbacks or candidate.still_at_risk or any(candidate.losses())
     )

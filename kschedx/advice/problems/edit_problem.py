@@ -1,4 +1,10 @@
-"""EditProblem: a problem whose candidates edit one pod's workload, or the cluster around it."""
+"""Base classes for problems whose fixes all concern one pod, such as a Pending pod.
+
+A problem tells `advise` (`advice/pipeline.py`) how to propose, simulate and describe its
+candidates, which are possible fixes. If all candidates edit one pod's workload or the cluster
+around it, the last two tasks are always the same. A subclass then only has to give its candidates
+and a `Wording`: the pod and the cluster in whose terms the fixes are described.
+"""
 
 from collections.abc import Callable, Iterable
 
@@ -13,13 +19,14 @@ from kschedx.base.record import cached_property
 
 
 class EditProblem(AdviceProblem):
-    """A problem with one context for the steps, the prices and the words of its fixes."""
+    """A problem whose candidates all get their commands, costs and text from one `Wording`."""
 
     @cached_property
     def wording(self) -> Wording:
         raise NotImplementedError
 
     def simulate(self, candidate: Candidate) -> Candidate:
+        """Return the candidate with the user's steps, and with its costs, such as a restart."""
         return with_price(candidate, self.wording)
 
     def word(self, candidate: Candidate) -> Fix:
@@ -27,9 +34,10 @@ class EditProblem(AdviceProblem):
 
 
 class SolvedProblem(EditProblem):
-    """A problem with one solver, such as that of a gang or of refused pods."""
+    """A problem whose candidates come from one function, as for a gang or for refused pods."""
 
     solve: Callable[[Review], Iterable[Candidate]]
+    """The function that yields the candidates. The `Review` tells it which would be dropped."""
     context: Wording
 
     @cached_property

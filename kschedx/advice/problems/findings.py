@@ -1,7 +1,12 @@
-"""The simulated fixes for what the rollouts, new pods and objects of an apply cause."""
+"""Chooses how to search for the fixes for each kind of finding in applied manifests.
+
+When kschedx simulates an apply, as in `kschedx check`, each finding has facts of its own type, such
+as `PodsWithoutNode`. `PROBLEMS` maps that type to a function that builds the problem: the object
+that proposes and simulates fixes for `advise` (`advice/pipeline.py`). Such a function returns None
+if there is nothing to search. A `Target` is a workload or pod in the manifests.
+"""
 
 from collections.abc import Callable, Mapping
-from functools import reduce
 from typing import Any, Final
 
 from kschedx.advice.candidate import Candidate, steps_for_edits
@@ -35,7 +40,6 @@ from kschedx.changes.detection.rollout_result import AssessedRollout
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
 from kschedx.changes.verdicts.origin import RiskFacts
 from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.ownership import pods_of, replica_sets_of
 from kschedx.model.snapshot.admission.unread_fields import IS_DRAFT
 from kschedx.model.snapshot.snapshot import key_of
@@ -45,18 +49,24 @@ from kschedx.replay.simulate.rollout import Rollout
 from kschedx.replay.simulate.scenario import PlainChange
 
 
-def _for_rollout(facts: AssessedRollout, _: OriginSearch) -> AdviceProblem | None:
+def _problem_of_rollout(facts: AssessedRollout, _: OriginSearch) -> AdviceProblem | None:
+    """Return the problem of a rollout that the manifests start; None if it has no risk."""
     result = facts.rollout.result
     if not result.assessment.risks:
         return None
     problem = RiskProblem.of_change(result, wants_all=False)
     risk = facts.risk or problem.risk
-    as_apply = replace(result.options, before=result.before)
+    options = replace(result.options, before=result.before)
+    # The goals of the finding's own workload come first.
     goals = sorted(problem.goals, key=lambda goal: goal.risk.workload != risk.workload)
-    return replace(problem, risk=risk, goals=[replace(goal, options=as_apply) for goal in goals])
+    return replace(problem, risk=risk, goals=[replace(goal, options=options) for goal in goals])
 
 
-def _against_harm(facts: HarmByApply, _: OriginSearch) -> AdviceProblem | None:
+def _problem_of_harm(facts: HarmByApply, _: OriginSearch) -> AdviceProblem | None:
+    """Return the problem of the worst harm that the new pods and objects do to a workload.
+
+    Return None if no remedy deals with that kind of risk.
+    """
     applied = facts.applied
     risks = facts.risks
     if not (risks and has_remedies(risks[0].code) and risks[0].effect):
@@ -69,71 +79,88 @@ def _against_harm(facts: HarmByApply, _: OriginSearch) -> AdviceProblem | None:
     return RiskProblem.of_goal(goal)
 
 
-def _for_pods(facts: PodsWithoutNode, search: OriginSearch) -> AdviceProblem:
+def _problem_of_pending_pods(facts: PodsWithoutNode, search: OriginSearch) -> AdviceProblem:
+    """Return the problem of new pods that get no node."""
     target = facts.pending.target
     if facts.not_created > MAX_PODS_IN_CLUSTER:  # no number of nodes would help
-        fewer = ManualStep(
+        step = ManualStep(
             "Ask for fewer pods",
             (Row(Label.NOTE, f"Kubernetes supports at most {MAX_PODS_IN_CLUSTER} in a cluster"),),
             result="no pod is left without a node",
             remedy=RemedyKind.FEWER_REPLICAS,
         )
-        return ManualProblem([fewer])
-    if target.change == SCALED and (problem := _for_stuck(facts.applied, target)):
+        return ManualProblem([step])
+    if target.change == SCALED and (problem := _problem_of_stuck_rollout(facts.applied, target)):
         return problem
     return NewPodProblem(facts, search.outcomes(facts.applied))
 
 
-def _for_missing_key(facts: MissingKey, search: OriginSearch) -> AdviceProblem | None:
+def _problem_of_missing_key(facts: MissingKey, search: OriginSearch) -> AdviceProblem | None:
+    """Return the problem of new pods that need a ConfigMap, a Secret or a key that is missing.
+
+    For a workload that rolls out, the fixes are simulated. Otherwise they are manual steps.
+    """
     target = search.applied.by_name.get(facts.workload) if search.applied else None
     if not (search.applied and target and target.rollable):
         if facts.keys is None:
             return None
         return ManualProblem(list(steps_for_keys(facts.keys, facts.workload.namespace)))
-    # The pods of a draft start in a simulation, as a pipeline may still provide the key.
-    final = target.rollable.with_template_annotation(IS_DRAFT, "")
-    return _for_stuck(search.applied, replace(target, item=final))
+    # A template may be marked as a draft, whose keys a CI pipeline may still provide. Its pods
+    # would start in a simulation, so the mark is cleared.
+    workload = target.rollable.with_template_annotation(IS_DRAFT, "")
+    return _problem_of_stuck_rollout(search.applied, replace(target, item=workload))
 
 
-def _for_stuck(applied: SimulatedApply, target: Target) -> AdviceProblem | None:
-    """Return the problem of a written workload as a rollout; None if that completes."""
+def _problem_of_stuck_rollout(applied: SimulatedApply, target: Target) -> AdviceProblem | None:
+    """Simulate the target's rollout, and return its problem; None unless it gets stuck."""
     if target.rollable is None:
         return None
-    also = tuple(workloads_of(applied.new_or_scaled))
-    plane = applied.control_plane
-    simulated = Rollout(plane, applied.with_non_workloads, [target.rollable], also=also).simulate()
+    new_or_scaled = tuple(workloads_of(applied.new_or_scaled))
+    rollout = Rollout(
+        applied.control_plane, applied.with_non_workloads, [target.rollable], also=new_or_scaled
+    )
+    simulated = rollout.simulate()
     if simulated.succeeds:
         return None
-    return RiskProblem.of_goal(replace(Goal.of_rollout(StuckRollout(simulated)), wants_all=False))
+    goal = Goal.of_rollout(StuckRollout(simulated))
+    return RiskProblem.of_goal(replace(goal, wants_all=False))
 
 
-def _for_node_name(facts: WrongNodeName, search: OriginSearch) -> AdviceProblem | None:
-    """Return the changes of a pod's nodeName with which its workload starts."""
+def _problem_of_node_name(facts: WrongNodeName, search: OriginSearch) -> AdviceProblem | None:
+    """Return the problem of a pod whose spec.nodeName keeps it from starting.
+
+    The fixes correct a misspelled name or remove the field, if the workload then starts.
+    """
     from kschedx.diagnosis.explain.diagnoses.nodes.near_labels import likely_intended_node
 
     live = facts.live
     outcomes = search.outcomes(facts.applied)
     pod = live.pod
     cluster = outcomes.cluster
-    meant = (
-        ""
-        if live.node in cluster.nodes
-        else likely_intended_node(live.node, cluster, by_label=False)
-    )
+    intended_name = ""
+    if live.node not in cluster.nodes:
+        intended_name = likely_intended_node(live.node, cluster, by_label=False)
+
     edits: list[Edit] = [DropNodeName(live.node)]
-    if node := cluster.nodes.get(meant):
-        views = (each.view for each in facts.applied.pods(facts.target) if each.node == live.node)
-        if admission_failure(live, reduce(NodeView.with_pod, views, node)) is None:
-            edits.insert(0, CorrectValue("nodeName", live.node, meant))
-    tested = (outcomes.tested(Candidate((edit,)), pod) for edit in edits)
-    working = (
-        replace(e, steps=steps_for_edits(e.edits, pod, cluster)) for e in tested if e.complete
-    )
-    found = [without_own_pod(each, pod) for each in working]
-    return SolvedProblem(lambda _: found, wording_for(pod, cluster, new=True))
+    if intended_node := cluster.nodes.get(intended_name):
+        # No scheduler sees these pods, so only the kubelet decides whether they all fit the node.
+        for replica in facts.applied.pods(facts.target):
+            if replica.node == live.node:
+                intended_node = intended_node.with_pod(replica.view)
+        if admission_failure(live, intended_node) is None:
+            edits.insert(0, CorrectValue("nodeName", live.node, intended_name))
+
+    fixes = []
+    for edit in edits:
+        candidate = outcomes.tested(Candidate((edit,)), pod)
+        if candidate.complete:
+            steps = steps_for_edits(candidate.edits, pod, cluster)
+            fixes.append(without_own_pod(replace(candidate, steps=steps), pod))
+    return SolvedProblem(lambda _: fixes, wording_for(pod, cluster, new=True))
 
 
-def _for_refused_pods(facts: PodsNotCreated, _: OriginSearch) -> AdviceProblem | None:
+def _problem_of_refused_pods(facts: PodsNotCreated, _: OriginSearch) -> AdviceProblem | None:
+    """Return the problem of a workload whose pods the API server refuses, as for a full quota."""
     from kschedx.advice.remedies.refusal_search import RefusalSolver
 
     target = facts.target
@@ -141,11 +168,10 @@ def _for_refused_pods(facts: PodsNotCreated, _: OriginSearch) -> AdviceProblem |
     assert target.workload is not None
     owner = recorded_for(target, applied.before)
     snapshot = applied.after
-    if target.before is None:  # the fix comes before its first pod
-        for item in (
-            *pods_of(snapshot, target.workload),
-            *replica_sets_of(snapshot, target.workload),
-        ):
+    if target.before is None:
+        # The workload is new, so the user makes the fix before it has any pod or ReplicaSet.
+        created = *pods_of(snapshot, target.workload), *replica_sets_of(snapshot, target.workload)
+        for item in created:
             snapshot = snapshot.without_object(type(item), key_of(item))
     solver = RefusalSolver(target.workload, snapshot, applied.control_plane, None, owner)
     return SolvedProblem(
@@ -153,18 +179,19 @@ def _for_refused_pods(facts: PodsNotCreated, _: OriginSearch) -> AdviceProblem |
     )
 
 
-def _for_queued_job(facts: JobNotAdmitted, _: OriginSearch) -> AdviceProblem | None:
+def _problem_of_queued_job(facts: JobNotAdmitted, _: OriginSearch) -> AdviceProblem | None:
     from kschedx.advice.problems.admission import AdmissionProblem
 
     return AdmissionProblem(facts.evidence, facts.diagnosis)
 
 
 PROBLEMS: Final[Mapping[type[RiskFacts], Callable[[Any, OriginSearch], AdviceProblem | None]]] = {
-    AssessedRollout: _for_rollout,
-    HarmByApply: _against_harm,
-    PodsWithoutNode: _for_pods,
-    MissingKey: _for_missing_key,
-    WrongNodeName: _for_node_name,
-    PodsNotCreated: _for_refused_pods,
-    JobNotAdmitted: _for_queued_job,
+    AssessedRollout: _problem_of_rollout,
+    HarmByApply: _problem_of_harm,
+    PodsWithoutNode: _problem_of_pending_pods,
+    MissingKey: _problem_of_missing_key,
+    WrongNodeName: _problem_of_node_name,
+    PodsNotCreated: _problem_of_refused_pods,
+    JobNotAdmitted: _problem_of_queued_job,
 }
+"""For each type of facts about a finding, the function that builds its problem."""

@@ -1,4 +1,11 @@
-"""Gives the fixes for a Helm command in its own terms: Helm would undo a patch."""
+"""Turns the fixes for a risky Helm command into arguments for that command.
+
+A fix such as "lower the cpu request" is normally a kubectl patch, which Helm would undo. So this
+module looks for the chart's value that has the same effect, such as `--set
+resources.requests.cpu=500m`. It renders the chart with the argument, and simulates the command
+again to prove that the issue is gone. A candidate is a possible fix. No argument may print a value
+that could be a secret.
+"""
 
 from __future__ import annotations
 
@@ -58,21 +65,27 @@ from kschedx.model.snapshot.files.field_path import Address
 from kschedx.model.snapshot.snapshot import Snapshot
 
 _MAX_EARLIER_VALUES: Final = 6
-_NO_VALUE: Final = Row(
+"""The most values that are set back, one at a time, to find the value at fault."""
+_NO_ARGUMENT_ROW: Final = Row(
     Label.VALUES, "no argument was found that sets this: edit the values, or the chart"
 )
-_REUSE: Final = "--reset-then-reuse-values"
-_NEVER_MEANT: Final = (RiskCode.REFUSED, RiskCode.DATA_LOSS, RiskCode.EMPTY_CLAIM)
+_REUSE_VALUES_FLAG: Final = "--reset-then-reuse-values"
+_UNINTENDED_RISKS: Final = (RiskCode.REFUSED, RiskCode.DATA_LOSS, RiskCode.EMPTY_CLAIM)
+"""The risks that no author intends, so that a changed value behind them is a mistake."""
 
 
 class HelmProblem(AdviceProblem):
-    """The problem of a Helm command. Its fixes become arguments that are rendered and tested."""
+    """A wrapper of the problem `inner` that gives its fixes as arguments of the Helm command."""
 
     inner: AdviceProblem
     issue: Issue
+    """The risk or doubt to remove."""
     result: ChangeResult
+    """The assessment of the user's commands without any fix."""
     run: SimulatedScript
+    """The simulation of the user's commands."""
     corrected: Corrected
+    """The corrections that were found for mistakes in the rendered objects."""
 
     @cached_property
     def facts(self) -> ProblemFacts:
@@ -80,36 +93,41 @@ class HelmProblem(AdviceProblem):
 
     @cached_property
     def _search(self) -> _ValueSearch | None:
-        """The search among the values of the upgrade at fault; None for a rollback or uninstall."""
+        """The search among the values of the upgrade at fault; None for a rollback or uninstall.
+
+        That is the last upgrade that renders one of the issue's objects, or else the last in one of
+        their namespaces, or else the last of all.
+        """
         commands = [end.command for end in reversed(self.run.ends)]
         upgrades = [command.upgrade for command in commands if isinstance(command, RenderingPhase)]
         objects = self.issue.objects
         namespaces = {name.namespace for name in objects}
-        own = [each for each in upgrades if not each.manifests().keys().isdisjoint(objects)]
-        near = [each for each in upgrades if each.release.namespace in namespaces]
-        upgrade = next(iter(own or near or upgrades), None)
+        with_object = [each for each in upgrades if not each.manifests().keys().isdisjoint(objects)]
+        in_namespace = [each for each in upgrades if each.release.namespace in namespaces]
+        upgrade = next(iter(with_object or in_namespace or upgrades), None)
         return _ValueSearch(upgrade, self.issue, self.result, self.run) if upgrade else None
 
     def propose(self, review: Review) -> list[Candidate]:
+        """Return the candidates that work with Helm, then those it would undo, then the harmful."""
         proposed = list(self.inner.propose(review))
-        harmful = [each for each in proposed if each.harm]
-        allowed = (e for e in proposed if not e.harm and review.is_worth_simulating(e))
-        candidates = review.apply_rules(map(self.inner.simulate, allowed))
+        harmful = [fix for fix in proposed if fix.harm]
+        promising = (fix for fix in proposed if not fix.harm and review.is_worth_simulating(fix))
+        candidates = review.apply_rules(map(self.inner.simulate, promising))
         if self._search is None:
-            return [*(e for e in candidates if KeepObject.code not in e.codes), *harmful]
+            return [*(fix for fix in candidates if KeepObject.code not in fix.codes), *harmful]
 
-        # Each way takes several renderings, so only the best candidates get one.
-        ordered = in_order(candidates, review.problem)
+        # Finding arguments takes several renderings, so only the best candidates get them.
+        remaining = in_order(candidates, review.problem)
         usable: list[Candidate] = []
         with Allowance(SearchKind.HELM_VALUES):
-            for way in self._search.ways(ordered, self.corrected):
-                known_arguments = [each.helm_arguments for each in usable]
-                if not way.helm_arguments or way.helm_arguments not in known_arguments:
-                    usable.append(way)
+            for candidate in self._search.usable_candidates(remaining, self.corrected):
+                known_arguments = [fix.helm_arguments for fix in usable]
+                if not candidate.helm_arguments or candidate.helm_arguments not in known_arguments:
+                    usable.append(candidate)
                 if len(usable) == MAX_SHOWN:
                     break
-        rest = (replace(each, is_undone_by_helm=True) for each in ordered)
-        return [*usable, *rest, *harmful]
+        undone = [replace(fix, is_undone_by_helm=True) for fix in remaining]
+        return [*usable, *undone, *harmful]
 
     def holds(self, candidate: Candidate, place: int) -> bool:
         return bool(candidate.helm_arguments) or self.inner.holds(candidate, place)
@@ -122,9 +140,10 @@ class HelmProblem(AdviceProblem):
         if search is None or candidate.harm:
             return self.inner.word(candidate)
         edit = candidate.edits[0]
-        is_only_of_values = isinstance(edit, CorrectChange) and not edit.corrections
-        fix = Fix.of(candidate) if is_only_of_values else self.inner.word(candidate)
-        return search.worded(fix, candidate)
+        # Such an edit was created by the search among the values, so `inner` does not know it.
+        is_from_search = isinstance(edit, CorrectChange) and not edit.corrections
+        fix = Fix.of(candidate) if is_from_search else self.inner.word(candidate)
+        return search.in_helm_terms(fix, candidate)
 
     def with_remarks(self, fixes: Fixes) -> Fixes:
         return self.inner.with_remarks(fixes)
@@ -138,119 +157,154 @@ class _ValueSearch(Record, dict=True):
     result: ChangeResult
     run: SimulatedScript
     _trials: dict[tuple[Arguments, Edits], ChangeResult] = field(default_factory=dict)
+    """For each set of arguments and edits that works, the assessment of the command with them."""
 
-    def ways(self, left: list[Candidate], corrected: Corrected) -> Iterator[Candidate]:
-        """Yield the candidates that the user can make, and take their models out of `left`."""
+    def usable_candidates(
+        self, remaining: list[Candidate], corrected: Corrected
+    ) -> Iterator[Candidate]:
+        """Yield the candidates that a user of the chart can make, most with Helm arguments.
+
+        `remaining` has the usual candidates, the best first. It is changed in place: a candidate
+        is removed once a version of it is yielded.
+        """
         if self.upgrade.renderer.forgets_values(self.upgrade.base):
+            # The command drops values of the installed release, although no option asks for that.
             edit = CorrectChange("keep the values that the release has now")
-            yield from filter(None, [self._with_arguments(Candidate((edit,)), (_REUSE,))])
+            yield from filter(
+                None, [self._with_arguments(Candidate((edit,)), (_REUSE_VALUES_FLAG,))]
+            )
+        # If no field of a manifest is known to be at fault, a changed value may still be.
         is_unexplained = not corrected.first and not any(part.path for part in corrected.parts)
-        if (is_unexplained and self.issue.code in _NEVER_MEANT) or is_namespace_loss(self.issue):
-            yield from self._taken_back(CorrectChange)
+        if (is_unexplained and self.issue.code in _UNINTENDED_RISKS) or is_namespace_loss(
+            self.issue
+        ):
+            yield from self._restore_earlier_value(CorrectChange)
 
-        ordered = list(left)
-        best = [each for each in ordered if not each.rule][:MAX_SHOWN] or ordered[:1]
+        ordered = list(remaining)
+        # A candidate with a `rule` is one that only --details shows.
+        best = [fix for fix in ordered if not fix.rule][:MAX_SHOWN] or ordered[:1]
         for candidate in best:
-            place = left.index(candidate)
-            if made := list(self._made(candidate)):
-                del left[place]
-            elif corrected.first and candidate is best[0]:  # a mistake must be corrected anyway
-                made = [left.pop(place).with_rows(_NO_VALUE)]
+            index = remaining.index(candidate)
+            if versions := list(self._usable_versions(candidate)):
+                del remaining[index]
+            elif corrected.first and candidate is best[0]:
+                # A mistake must be corrected even if no argument can do that.
+                versions = [remaining.pop(index).with_rows(_NO_ARGUMENT_ROW)]
             else:
-                left[place] = candidate.with_rows(_NO_VALUE)
-            yield from made
-        if len(left) == len(ordered):  # none of them can be made
-            yield from self._taken_back(TakeBack)
+                remaining[index] = candidate.with_rows(_NO_ARGUMENT_ROW)
+            yield from versions
+        if len(remaining) == len(ordered):  # none of the best can be made
+            yield from self._restore_earlier_value(TakeBack)
             return
 
-        for candidate in ordered:  # the details give a correction as a value too
+        # Corrections that are not among the best get arguments too, for --details.
+        for candidate in ordered:
             is_correction = candidate not in best and isinstance(candidate.edits[0], CorrectChange)
-            if is_correction and (made := list(self._made(candidate))):
-                left.remove(candidate)
-                yield from made
+            if is_correction and (versions := list(self._usable_versions(candidate))):
+                remaining.remove(candidate)
+                yield from versions
 
-    def _made(self, candidate: Candidate) -> Iterator[Candidate]:
-        """Yield the ways in which the user of a chart can make a candidate's edits."""
+    def _usable_versions(self, candidate: Candidate) -> Iterator[Candidate]:
+        """Yield the versions of a candidate that a user of the chart can make, if any."""
         edit = candidate.edits[0]
-        goals = self._goals(candidate)
-        if not (goals or isinstance(edit, CorrectChange)):
-            yield candidate
+        wanted = self._patched_manifests(candidate)
+        if not (wanted or isinstance(edit, CorrectChange)):
+            yield candidate  # it changes no object of the chart, so Helm does not undo it
             return
-        arguments = self.upgrade.arguments_for(goals, self._printer(goals)) if goals else None
+        arguments = (
+            self.upgrade.arguments_for(wanted, self._may_print_function(wanted)) if wanted else None
+        )
         if arguments and (with_arguments := self._with_arguments(candidate, arguments)):
             yield with_arguments
-        elif isinstance(edit, CorrectChange) and not self._is_in_template(edit):
-            yield from self._taken_back(TakeBack if isinstance(edit, TakeBack) else CorrectChange)
+        elif isinstance(edit, CorrectChange) and not self._is_template_mistake(edit):
+            yield from self._restore_earlier_value(
+                TakeBack if isinstance(edit, TakeBack) else CorrectChange
+            )
         if isinstance(edit, KeepObject):
             yield replace(candidate, steps=(_annotation_step(edit),))
 
-    def worded(self, fix: Fix, candidate: Candidate) -> Fix:
-        """Return the fix of a candidate with arguments or annotations in place of its patches."""
+    def in_helm_terms(self, fix: Fix, candidate: Candidate) -> Fix:
+        """Return the candidate's `fix` with arguments or annotations in place of its patches."""
         edit = candidate.edits[0]
         if isinstance(edit, KeepObject) and candidate.commands:
-            names = join_few_names([str(each.name) for each in edit.corrections])
+            names = join_few_names([str(correction.name) for correction in edit.corrections])
             return replace(fix, title=f"First tell Helm to keep {names}")
-        if self._goals(candidate):
+        if self._patched_manifests(candidate):
             steps = tuple(step for step in fix.steps if step.code != "wait")
             fix = replace(fix, steps=steps).for_manifests()
         if arguments := candidate.helm_arguments:
             return self._with_values(fix, arguments, self._trials[arguments, candidate.edits])
         return self._with_revision(fix)
 
-    def _is_in_template(self, edit: CorrectChange) -> bool:
-        """Return whether a value is right, and the chart misplaces it or lacks its quotes."""
-        refusals = (r for end in self.run.ends for w in end.request.refused for r in w.refusals)
-        meant = {path_of(each.meant) for each in refusals if each.meant}
-        return any(each.path in meant and each.value is not None for each in edit.corrections)
+    def _is_template_mistake(self, edit: CorrectChange) -> bool:
+        """Return whether the mistake is in the chart's template, and not in a value.
 
-    def _goals(self, candidate: Candidate) -> dict[ObjectName, Any]:
-        """Return the objects of the chart as a candidate wants them."""
+        That is so if the value is right, and the template misplaces it or fails to quote it.
+        """
+        intended_paths: set[tuple[str, ...]] = set()
+        for end in self.run.ends:
+            for write in end.request.refused:
+                # `meant` is the path at which the refused field probably belongs.
+                paths = (path_of(refusal.meant) for refusal in write.refusals if refusal.meant)
+                intended_paths.update(paths)
+        return any(
+            correction.path in intended_paths and correction.value is not None
+            for correction in edit.corrections
+        )
+
+    def _patched_manifests(self, candidate: Candidate) -> dict[ObjectName, Any]:
+        """Return the rendered objects that a candidate patches, with its patches applied."""
         manifests = self.upgrade.manifests()
-        goals: dict[ObjectName, Any] = {}
-        for step in (step for each in (candidate, *candidate.parts) for step in each.steps):
-            name = step.target and ObjectName(
-                step.target.kind, step.target.namespace, step.target.name
-            )
-            if name and name in manifests and (patch := _patch_of(step, self.result.before)):
-                goals[name] = with_operations(goals.get(name, manifests[name]), patch)
-        return goals
+        patched: dict[ObjectName, Any] = {}
+        steps = [step for fix in (candidate, *candidate.parts) for step in fix.steps]
+        for step in steps:
+            if step.target is None:
+                continue
+            name = ObjectName(step.target.kind, step.target.namespace, step.target.name)
+            if name in manifests and (patch := _patch_of(step, self.result.before)):
+                patched[name] = with_operations(patched.get(name, manifests[name]), patch)
+        return patched
 
-    def _taken_back(self, kind: type[CorrectChange]) -> Iterator[Candidate]:
-        """Yield the first value whose earlier state removes the issue."""
+    def _restore_earlier_value(self, edit_type: type[CorrectChange]) -> Iterator[Candidate]:
+        """Yield a candidate that sets one changed value back, if that removes the issue."""
         if not may_be_corrected(self.issue):
             return
         values = self.upgrade.values
-        may_print = self._printer({})
-        earlier = sorted(
-            (each for each in self.upgrade.earlier_values if may_print(*each)),
-            key=lambda each: not self._may_be_at_fault(each[0]),
-        )
-        for key, value in earlier[:_MAX_EARLIER_VALUES]:
-            edit = kind(f"give {key_text(key)} its earlier value")
+        may_print = self._may_print_function({})
+        earlier_values = [
+            (key, value) for key, value in self.upgrade.earlier_values if may_print(key, value)
+        ]
+        # The values that look related to the issue are tried first.
+        earlier_values.sort(key=lambda setting: not self._may_be_at_fault(setting[0]))
+        for key, value in earlier_values[:_MAX_EARLIER_VALUES]:
+            edit = edit_type(f"give {key_text(key)} its earlier value")
             for arguments in ways_to_set(key, value, values, may_print):
-                if self.upgrade.manifests(arguments) not in ({}, self.upgrade.manifests()):
-                    if fix := self._with_arguments(Candidate((edit,)), arguments):
-                        yield fix
-                        return
-                    break
+                if self.upgrade.manifests(arguments) in ({}, self.upgrade.manifests()):
+                    continue  # the chart fails to render, or these arguments have no effect
+                if fix := self._with_arguments(Candidate((edit,)), arguments):
+                    yield fix
+                    return
+                break  # the value is set back, but the issue stays
 
     def _may_be_at_fault(self, key: Address) -> bool:
-        """Return whether a value of the chart has the name or the content of what is at fault."""
+        """Return whether a chart value's name or content occurs in what the issue points to."""
         value = value_in(self.upgrade.values, key)
         if not (isinstance(value, str) and value):
-            return key[-1] in self._at_fault
-        return key[-1] in self._at_fault or any(value in each for each in self._at_fault)
+            return key[-1] in self._words_at_fault
+        return key[-1] in self._words_at_fault or any(
+            value in word for word in self._words_at_fault
+        )
 
     @cached_property
-    def _at_fault(self) -> set[str]:
+    def _words_at_fault(self) -> set[str]:
         """The names of the objects at fault, and the keys and values of their fields at fault."""
-        found = AtFault(self.issue, self.result)
-        leaves = found.leaves(self.upgrade.manifests())
-        return found.names.union(*((path[-1], str(value)) for path, value in leaves))
+        at_fault = AtFault(self.issue, self.result)
+        leaves = at_fault.leaves(self.upgrade.manifests())
+        return at_fault.names.union(*((path[-1], str(value)) for path, value in leaves))
 
     def _with_arguments(self, candidate: Candidate, arguments: Arguments) -> Candidate | None:
-        """Return the candidate with the arguments that make it; None if they leave the issue."""
-        trial = self._trial(arguments, candidate.edits)
+        """Return the candidate with these Helm arguments; None if the issue stays despite them."""
+        trial = self._assess_with_arguments(arguments, candidate.edits)
         if trial is None:
             return None
         self._trials[arguments, candidate.edits] = trial
@@ -259,73 +313,92 @@ class _ValueSearch(Record, dict=True):
             outcome = rollout_outcome(self.issue, trial) or outcome
         return replace(candidate, helm_arguments=arguments, outcome=outcome)
 
-    def _trial(self, arguments: Arguments, edits: Edits = ()) -> ChangeResult | None:
-        """Return the assessment of the command with more arguments, if the issue is then gone."""
+    def _assess_with_arguments(
+        self, arguments: Arguments, edits: Edits = ()
+    ) -> ChangeResult | None:
+        """Assess the command with more arguments, after any `edits` of the cluster.
+
+        Return None if the issue is still there.
+        """
         stop_if_out_of_work()
         charge_work(Units.CHART_RENDERED)
-        added = {self.upgrade.line: arguments}
-        script = self.run.scenario.with_step(ends_with=None, helm_arguments=added)
+        arguments_by_line = {self.upgrade.line: arguments}
+        script = self.run.scenario.with_step(ends_with=None, helm_arguments=arguments_by_line)
         workloads = map(self.run.world.initial.store.workloads.get, self.run.subjects)
-        if (cluster := apply_all(edits, Pod(), script.cluster)[1]) is not script.cluster:
-            script = replace(
-                script, snapshot=cluster.snapshot.with_objects(filter(None, workloads))
-            )
+        _, cluster = apply_all(edits, Pod(), script.cluster)
+        if cluster is not script.cluster:
+            # The workloads that the command writes stay as they were: only the arguments edit them.
+            snapshot = cluster.snapshot.with_objects(filter(None, workloads))
+            script = replace(script, snapshot=snapshot)
         trial = assess(script, replace(self.result.options, undo=False))
         return trial if is_gone(self.issue, self.result.assessment, trial.assessment) else None
 
     def _with_values(self, fix: Fix, arguments: Arguments, trial: ChangeResult) -> Fix:
-        """Put the arguments in place of the patches, and the trial in place of the earlier one."""
+        """Return the fix with the arguments in place of its diffs, and with what `trial` shows."""
         edit = fix.edits[0]
-        rows = [row for row in fix.notes if row.label is not Label.IN_GIT]
-        rows.append(Row(Label.VALUES, "add this to the helm command", (shlex.join(arguments),)))
+        arguments_row = Row(Label.VALUES, "add this to the helm command", (shlex.join(arguments),))
         action = fix.action
-        if isinstance(edit, KeepReplicas):  # Helm resets a field that leaves the chart
+        if isinstance(edit, KeepReplicas):
+            # The usual fix removes `replicas`, but Helm resets a field that leaves the chart.
             action = f"Give {edit.owner} {edit.replicas} replicas"
-            rows = rows[-1:]
-        fix = replace(fix, helm_arguments=arguments, title=action, notes=tuple(rows))
+        fix = replace(fix, helm_arguments=arguments, title=action)
         if isinstance(edit, CorrectChange | KeepReplicas):
-            fix = replace(fix, notes=tuple(rows[-1:]))
-            return with_result(fix, self.issue, self.result, trial)
-        added = added_risks(self.result.assessment, trial.assessment)
-        return fix.with_rows(*harm_rows([e for e in added if e.key not in fix.risks_in_trial]))
+            return with_result(replace(fix, notes=(arguments_row,)), self.issue, self.result, trial)
+
+        rows = [row for row in fix.notes if row.label is not Label.IN_GIT]
+        fix = replace(fix, notes=(*rows, arguments_row))
+        new_risks = added_risks(self.result.assessment, trial.assessment)
+        unreported = [risk for risk in new_risks if risk.key not in fix.risks_in_trial]
+        return fix.with_rows(*harm_rows(unreported))
 
     def _with_revision(self, fix: Fix) -> Fix:
-        """Give a rollback the last revision before the current one that has not failed."""
-        numbers = [n for n in self.upgrade.good_revisions if n < self.upgrade.number - 1]
+        """Fill in the revision of a `helm rollback`, if the release's history has a good one.
 
-        def numbered(step: Step) -> Step:
+        That is the last revision before the current one that has not failed.
+        """
+        current = self.upgrade.number - 1
+        numbers = [number for number in self.upgrade.good_revisions if number < current]
+        if not numbers:
+            return fix
+
+        def fill_in_revision(step: Step) -> Step:
             if not step.command.startswith("helm rollback") or REVISION not in step.command:
                 return step
             release = self.upgrade.release
             command = helm("rollback", release.name, str(max(numbers)), "-n", release.namespace)
             return Step(step.code, step.message, command=command)
 
-        return replace(fix, steps=tuple(map(numbered, fix.steps))) if numbers else fix
+        return replace(fix, steps=tuple(map(fill_in_revision, fix.steps)))
 
     @cached_property
-    def _public_text(self) -> str:
-        """The names and the harmless values of the release before the command."""
+    def _public_text_before(self) -> str:
+        """The names and the values that are no secrets, in the release before the command."""
         content = self.upgrade.base.content if self.upgrade.base else None
         return _public_text(content.all if content else {})
 
-    def _printer(self, goals: Mapping[ObjectName, Any]) -> MayPrint:
-        """Return the test of whether a value is no secret: some harmless field shows it."""
-        public = f"{self._public_text} {_public_text(goals)}"
+    def _may_print_function(self, manifests: Mapping[ObjectName, Any]) -> MayPrint:
+        """Return a function that tells whether a chart's value may be printed, as it is no secret.
+
+        A string must occur in a public field of the installed release or of `manifests`. A number
+        must have a key that does not look like that of a credential. A bool is never a secret.
+        """
+        public = f"{self._public_text_before} {_public_text(manifests)}"
 
         def may_print(key: Address, value: Any) -> bool:
             setting = f"{key_text(key)}=value"
             is_harmless_key = without_credentials(setting) == setting
             leaves = (value_in(value, address) for address in scalar_addresses(value))
             return all(
-                each in public if isinstance(each, str) else is_harmless_key
-                for each in leaves
-                if not isinstance(each, bool)
+                leaf in public if isinstance(leaf, str) else is_harmless_key
+                for leaf in leaves
+                if not isinstance(leaf, bool)
             )
 
         return may_print
 
 
 def _public_text(manifests: Mapping[ObjectName, Any]) -> str:
+    """Return one string with the objects' names, and all their values that cannot be secrets."""
     values = (
         format_scalar(value)
         for manifest in manifests.values()
@@ -336,9 +409,15 @@ def _public_text(manifests: Mapping[ObjectName, Any]) -> str:
 
 
 def _patch_of(step: Step, cluster: Snapshot) -> Sequence[Operation]:
+    """Return the step's change as a JSON patch of its target's manifest.
+
+    Scaling becomes a patch of spec.replicas, unless an autoscaler would overwrite that field.
+    """
     edit = step.edit
-    replicas = edit.replicas if isinstance(edit, KeepReplicas) else edit and edit.scales_to
-    is_autoscaled = edit and edit.scales_to and step.target and scaler_of(step.target, cluster)
+    if edit is None:
+        return step.patch
+    replicas = edit.replicas if isinstance(edit, KeepReplicas) else edit.scales_to
+    is_autoscaled = edit.scales_to and step.target and scaler_of(step.target, cluster)
     if replicas is not None and not is_autoscaled:
         return ({"op": "add", "path": "/spec/replicas", "value": replicas},)
     return step.patch
@@ -346,16 +425,10 @@ def _patch_of(step: Step, cluster: Snapshot) -> Sequence[Operation]:
 
 def _annotation_step(edit: KeepObject) -> Step:
     """Return the step that annotates objects, so that an upgrade leaves them in the cluster."""
-    names = [each.name for each in edit.corrections]
-    mark = str(HELM.keep[0])
-    commands = (
-        kubectl(
-            "annotate",
-            name.kind.lower(),
-            name.name,
-            *(("-n", name.namespace) if name.namespace else ()),
-            mark,
-        )
-        for name in names
-    )
+    annotation = str(HELM.keep[0])
+    commands = []
+    for correction in edit.corrections:
+        name = correction.name
+        namespace = ("-n", name.namespace) if name.namespace else ()
+        commands.append(kubectl("annotate", name.kind.lower(), name.name, *namespace, annotation))
     return Step(KeepObject.code, edit.message, command=join_commands(commands))

@@ -1,6 +1,12 @@
-"""The corrections for the findings of `check`, each with the field that is to blame."""
+"""Finds the mistaken field behind each issue that `kschedx check` reports for manifests.
 
-from collections.abc import Sequence
+If a new pod gets no node because its nodeSelector is misspelled, a search tries corrections of the
+changed fields, and checks all manifests again with each. A correction that removes the issue
+becomes a fix. Its field is added to the issue's origin (the object that causes the issue, with the
+fields that may be at fault), so that the report points to the right line.
+"""
+
+from collections.abc import Iterable, Sequence
 from typing import Final
 
 from kschedx.advice.candidate import Candidate
@@ -21,7 +27,7 @@ from kschedx.model.api.field_paths import address_in
 from kschedx.replay.apiserver.corrections import FieldCorrection
 
 _MAX_TRIALS: Final = 8
-"""No further search begins after so many, as each checks all manifests again.
+"""No further search begins after this many trials, as each checks all manifests again.
 
 One search serves all objects with the same mistake.
 """
@@ -30,38 +36,48 @@ One search serves all objects with the same mistake.
 def with_corrected_origins(
     result: ChangeResult, plan: ApplyPlan, issues: Sequence[Issue]
 ) -> list[tuple[Issue, Corrected | None]]:
-    """Return each issue with the corrections of its mistake, whose field it then blames."""
-    plane = result.worst.scenario.control_plane
+    """Return each issue with the corrections of its mistake; with None if none were found.
+
+    An issue that has corrections is returned with the corrected field as its first suspect.
+    """
+    control_plane = result.worst.scenario.control_plane
     options = replace(result.options, undo=False)
 
     def reassess(corrections: Sequence[FieldCorrection], _: bool) -> ChangeResult:  # noqa: FBT001
-        return assess_manifests(
-            NewPodAnalysis(ManifestApply.of(plan.corrected(corrections), plane).simulate(), options)
-        )
+        applied = ManifestApply.of(plan.corrected(corrections), control_plane).simulate()
+        return assess_manifests(NewPodAnalysis(applied, options))
 
-    wanted = [each for each in issues if _may_be_mistake(each)]
-    change = CorrectableChange(
-        result,
-        [part for write in plan.writes if wanted for part in parts_of(write)],
-        reassess,
-    )
-    by_origin: dict[int, Corrected] = {}
-    for issue in wanted:
-        near = (each for each in by_origin.values() if each.first and each.is_about(issue))
-        corrected = next((each for each in near if _removes(each.first[0], issue, change)), None)
-        if corrected:
-            helping = (fix for fix in corrected.first if _removes(fix, issue, change))
-            corrected = replace(corrected, first=tuple(helping))
-        elif len(change.trials) < _MAX_TRIALS:
+    possible_mistakes = [issue for issue in issues if _may_be_mistake(issue)]
+    parts: list[ChangePart] = []
+    if possible_mistakes:
+        parts = [part for write in plan.writes for part in parts_of(write)]
+    change = CorrectableChange(result, parts, reassess)
+
+    by_origin_id: dict[int, Corrected] = {}
+    for issue in possible_mistakes:
+        corrected = _reuse_corrections(by_origin_id.values(), issue, change)
+        if corrected is None and len(change.trials) < _MAX_TRIALS:
             corrected = corrections_for(change, issue, only_mistakes=True)
-        by_origin.setdefault(id(issue.origin), corrected or Corrected())
+        by_origin_id.setdefault(id(issue.origin), corrected or Corrected())
         if corrected and corrected.is_cut_short:
-            break
-    return [_with_corrected(each, by_origin.get(id(each.origin))) for each in issues]
+            break  # the limit on the work of all searches is reached
+    return [_blame_corrected_field(issue, by_origin_id.get(id(issue.origin))) for issue in issues]
 
 
-def _removes(fix: Candidate, issue: Issue, change: CorrectableChange) -> bool:
-    """Return whether the trial of a fix for another issue has removed this one too."""
+def _reuse_corrections(
+    earlier: Iterable[Corrected], issue: Issue, change: CorrectableChange
+) -> Corrected | None:
+    """Return the corrections of an earlier issue that remove `issue` too; None if none do."""
+    for corrected in earlier:
+        fixes = corrected.first
+        if fixes and corrected.is_about(issue) and _removes_issue(fixes[0], issue, change):
+            helping = tuple(fix for fix in fixes if _removes_issue(fix, issue, change))
+            return replace(corrected, first=helping)
+    return None
+
+
+def _removes_issue(fix: Candidate, issue: Issue, change: CorrectableChange) -> bool:
+    """Return whether a fix that was found for another issue also removes `issue`."""
     if not isinstance(edit := fix.edits[0], CorrectChange):
         return False
     trial = change.trial(edit.corrections, in_all_orders=True)
@@ -69,25 +85,37 @@ def _removes(fix: Candidate, issue: Issue, change: CorrectableChange) -> bool:
 
 
 def _may_be_mistake(issue: Issue) -> bool:
+    """Return whether a wrong value in the manifests could be the cause of the issue."""
     origin = issue.origin
-    is_of_change = origin is not None and origin.about != NEXT_ROLLOUT
-    of_claims = RiskTopic.DELETED_CLAIM, RiskTopic.RECREATED_CLAIM
-    is_old = issue.topic in (RiskTopic.ALREADY_FAILING, *of_claims)
-    is_of_other_writer = issue.topic is RiskTopic.CONFLICT
-    return is_of_change and may_be_corrected(issue) and not (is_old or is_of_other_writer)
+    is_of_this_apply = origin is not None and origin.about != NEXT_ROLLOUT
+    # These come from what is in the cluster already, or from another writer of the object.
+    has_other_cause = issue.topic in (
+        RiskTopic.ALREADY_FAILING,
+        RiskTopic.DELETED_CLAIM,
+        RiskTopic.RECREATED_CLAIM,
+        RiskTopic.CONFLICT,
+    )
+    return is_of_this_apply and may_be_corrected(issue) and not has_other_cause
 
 
-def _with_corrected(issue: Issue, corrected: Corrected | None) -> tuple[Issue, Corrected | None]:
+def _blame_corrected_field(
+    issue: Issue, corrected: Corrected | None
+) -> tuple[Issue, Corrected | None]:
+    """Make the corrected field the issue's first suspect, and return it with the corrections."""
     origin = issue.origin
     if not (origin and corrected and corrected.first):
         return issue, None
-    own = sorted(corrected.parts, key=lambda part: part.name != origin.object)
-    suspects = (_suspect(part) for part in own[:1] if part.path and part.new is not None)
-    changed = replace(origin, suspects=(*suspects, *origin.suspects))
-    return replace(issue, origin=changed), corrected
+    suspects = origin.suspects
+    if corrected.parts:
+        # A correction may change several objects. Prefer a field of the issue's own object.
+        part = min(corrected.parts, key=lambda part: part.name != origin.object)
+        if part.path and part.new is not None:
+            suspects = (_as_suspect_field(part), *suspects)
+    return replace(issue, origin=replace(origin, suspects=suspects)), corrected
 
 
-def _suspect(part: ChangePart) -> SuspectField:
+def _as_suspect_field(part: ChangePart) -> SuspectField:
+    """Return the place in its manifest of a field that the user has changed."""
     manifest = part.write.named and part.write.named.manifest
     address = address_in(manifest, part.path)
     return SuspectField(address, object=part.name, hides_value=not part.may_show(part.new))

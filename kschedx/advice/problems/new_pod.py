@@ -1,4 +1,10 @@
-"""NewPodProblem: a pod of the manifests that would get no node, as `check` finds it."""
+"""Finds the fixes for a new pod that would get no node if the manifests were applied.
+
+`kschedx check` simulates the apply, and this module then asks the same remedies as `kschedx why`
+does for a real Pending pod. The pod exists only in the simulation, so no command may name it. If
+several workloads fail for the same cause, one fix edits them all. A `Target` is a workload or pod
+in the manifests, and a `Candidate` is a possible fix.
+"""
 
 from collections.abc import Sequence
 from functools import partial
@@ -9,7 +15,6 @@ from kschedx.advice.edits.edit import (
     Cost,
     Edits,
     PodEdit,
-    Step,
     Wording,
     apply_all,
     apply_to_workload,
@@ -42,10 +47,12 @@ from kschedx.replay.simulate.scenario import PlainChange
 
 
 class NewPodProblem(EditProblem):
-    """The problem of `why`, in the cluster with all manifests applied."""
+    """A pod that is Pending in the simulated cluster, after all manifests have been applied."""
 
     found: PodsWithoutNode
+    """The finding: the pods without a node, and the other workloads with the same cause."""
     outcomes: Outcomes
+    """The simulator that tells how far the workload gets with some edits."""
 
     @property
     def _target(self) -> Target:
@@ -54,7 +61,7 @@ class NewPodProblem(EditProblem):
     @cached_property
     def facts(self) -> ProblemFacts:
         evidence = self.found.pending.first.evidence
-        stored = _stored(self._target, self.found.applied)
+        stored = _workload_in_cluster(self._target, self.found.applied)
         return ProblemFacts(
             cluster=evidence.cluster,
             pod=evidence.pod,
@@ -72,56 +79,62 @@ class NewPodProblem(EditProblem):
 
     def propose(self, review: Review) -> list[Candidate]:
         pod = self.found.pending.first
-        # No leads: they rest on events and ages, which a simulated pod does not have.
+        # Leads (findings on which component is at fault) rest on events and ages, which a
+        # simulated pod does not have.
         investigation = Investigation(pod.evidence, pod.diagnosis, needs=(), leads=())
         incident = NewPodIncident(investigation, pod.scheduler, self.outcomes, review)
         incident.workload = self._target.workload
         incident.more_pods = self.found.not_created
-        return [self._for_all_alike(candidate) for candidate in incident.solve()]
+        return [self._extend_to_other_workloads(candidate) for candidate in incident.solve()]
 
-    def _for_all_alike(self, candidate: Candidate) -> Candidate:
+    def _extend_to_other_workloads(self, candidate: Candidate) -> Candidate:
         """Extend an edit of the template to the other workloads that have the same cause."""
-        alike = self.found.alike
-        if candidate.harm or not (alike and candidate.complete):
+        others = self.found.alike
+        if candidate.harm or not (others and candidate.complete):
             return candidate
-        edits_by_target = [(target, self._edits_for(target, candidate)) for target in alike]
+        edits_by_target = [(target, self._edits_for(target, candidate)) for target in others]
         edited = [(target, edits) for target, edits in edits_by_target if edits]
         if not any(isinstance(edit, PodEdit) for edit in candidate.edits):
-            return candidate  # its outcome says whom else it helps
+            return candidate  # it changes the cluster, and its outcome says whom else that helps
         if not (edited and self._places_all(candidate.edits, edited)):
-            return _with_others_left(candidate, alike)
+            return _note_unhelped_workloads(candidate, others)
 
-        parts = tuple(self._part(target, edits) for target, edits in edited)
-        left = [target for target, edits in edits_by_target if not edits]
-        return _with_others_left(replace(candidate, parts=parts), left)
+        parts = tuple(self._part_for_workload(target, edits) for target, edits in edited)
+        unedited = [target for target, edits in edits_by_target if not edits]
+        return _note_unhelped_workloads(replace(candidate, parts=parts), unedited)
 
     def _edits_for(self, target: Target, candidate: Candidate) -> Edits:
+        """Return the candidate's edits, adapted to another workload; empty if none applies."""
         if target.workload is None:
             return ()
-        stored = _stored(target, self.found.applied)
-        alike = (edit.for_workload(target.workload, stored) for edit in candidate.edits)
-        return tuple(filter(None, alike))
+        stored = _workload_in_cluster(target, self.found.applied)
+        adapted = (edit.for_workload(target.workload, stored) for edit in candidate.edits)
+        return tuple(filter(None, adapted))
 
     def _places_all(self, edits: Edits, others: Sequence[tuple[Target, Edits]]) -> bool:
-        """Return whether all these workloads get their nodes, if each has its edits."""
+        """Simulate the apply with the edits, and return whether all edited workloads get nodes.
+
+        `edits` are for this problem's workload, and `others` has those of each other workload.
+        """
         applied = self.found.applied
-        plane = applied.control_plane
-        cluster = plane.initial_state(applied.with_non_workloads).cluster
+        control_plane = applied.control_plane
+        cluster = control_plane.initial_state(applied.with_non_workloads).cluster
         if not all(edit.can_be_made_in(cluster) for edit in edits):
             return False
-        snapshot = apply_all(edits, self.wording.pod, cluster)[1].snapshot
-        scenario = PlainChange(plane, snapshot, applied.scenario.change())
+        _, edited_cluster = apply_all(edits, self.wording.pod, cluster)
+        scenario = PlainChange(control_plane, edited_cluster.snapshot, applied.scenario.change())
         edited = [(self._target, edits), *others]
-        for target, own_edits in edited:
-            scenario = scenario.amended(target.owner, partial(apply_to_workload, own_edits))
+        for target, target_edits in edited:
+            scenario = scenario.amended(target.owner, partial(apply_to_workload, target_edits))
 
         with Allowance(SearchKind.ROLLOUT_OF_FIX):
             store = scenario.simulate().world.store
             pods = [live for target, _ in edited for live in active_pods_of(target.owner, store)]
             return all(live.node for live in pods if live.active)
-        return False
+        return False  # the simulation has used up its allowance of work, which ends the block
 
-    def _part(self, target: Target, edits: Edits) -> Candidate:
+    def _part_for_workload(self, target: Target, edits: Edits) -> Candidate:
+        """Return the part of a fix that edits another workload, with its steps and costs."""
         applied = self.found.applied
         waiting = next(live.pod for live in applied.pods(target) if not live.node)
         cluster = self.found.pending.first.evidence.cluster
@@ -137,23 +150,27 @@ class NewPodProblem(EditProblem):
             return fix
         contexts = [part.context or self.wording for part in candidate.parts]
         parts = map(word_candidate, candidate.parts, contexts)
-        names = [top_workload(words.pod, words.cluster.snapshot).name for words in contexts]
+        names = [top_workload(context.pod, context.cluster.snapshot).name for context in contexts]
         count = format_count(len(names) + 1, "workload")
         return with_parts(
             with_result_row(fix, f"the pods of all {count} are scheduled"), list(parts), names
         )
 
 
-def _with_others_left(candidate: Candidate, left: Sequence[Target]) -> Candidate:
-    if not left:
+def _note_unhelped_workloads(candidate: Candidate, unhelped: Sequence[Target]) -> Candidate:
+    """Return the candidate with a note on the workloads in `unhelped`, which it does not help."""
+    if not unhelped:
         return candidate
-    names = join_few_names([target.shown.name for target in left])
-    note = Row(Label.NOTE, f"{names} {inflect(len(left), 'keeps', 'keep')} that risk")
-    return replace(candidate, still_at_risk=len(left)).with_rows(note)
+    names = join_few_names([target.shown.name for target in unhelped])
+    note = Row(Label.NOTE, f"{names} {inflect(len(unhelped), 'keeps', 'keep')} that risk")
+    return replace(candidate, still_at_risk=len(unhelped)).with_rows(note)
 
 
-def _stored(target: Target, applied: SimulatedApply) -> Workload | None:
-    """Return a written workload as the cluster has it. For a CronJob, that is its next Job."""
+def _workload_in_cluster(target: Target, applied: SimulatedApply) -> Workload | None:
+    """Return the target's workload as the cluster has it now; None if the manifests create it.
+
+    For a CronJob, that is the Job of its next run.
+    """
     name = target.shown
     if name.kind == CronJob.kind_name:
         cron_job = applied.before.get(CronJob, f"{name.namespace}/{name.name}")
@@ -162,7 +179,11 @@ def _stored(target: Target, applied: SimulatedApply) -> Workload | None:
 
 
 def wording_for_target(wording: Wording, target: Target, applied: SimulatedApply) -> Wording:
-    """Return the words for a new pod. They name a CronJob, and not the Job that stands for it."""
+    """Return the context for describing the fixes of a target's new pod.
+
+    The simulation runs a Job in place of a CronJob, but the user's manifest is the CronJob. So the
+    pod gets that as its owner. For other targets, `wording` is returned as it is.
+    """
     cron_jobs = applied.plan.manifests.cron_jobs
     cron_job = next((each for each in cron_jobs if ObjectName.of(each) == target.shown), None)
     if cron_job is None:
@@ -180,15 +201,14 @@ def without_own_pod(fix: Candidate, pod: Pod) -> Candidate:
 
     The pod exists only in the simulation, so these commands would fail.
     """
-
-    def needs_pod(step: Step) -> bool:
-        return pod.key in (*step.deleted_pods, step.checked_pod)
-
-    steps = (
-        step
-        if step.edit and step.edit.cost is Cost.NODE_ADDED
-        else replace(step, command="" if needs_pod(step) else step.command, confirm="")
-        for step in fix.steps
-        if step.code != RecreatePods.code or step.code in fix.codes
-    )
+    steps = []
+    for step in fix.steps:
+        # Such a step only follows from the edits: it deletes the pod to give it the new template.
+        if step.code == RecreatePods.code and step.code not in fix.codes:
+            continue
+        if step.edit and step.edit.cost is Cost.NODE_ADDED:
+            steps.append(step)  # its commands are about nodes
+            continue
+        needs_pod = pod.key in (*step.deleted_pods, step.checked_pod)
+        steps.append(replace(step, command="" if needs_pod else step.command, confirm=""))
     return replace(fix, steps=tuple(steps))

@@ -1,4 +1,10 @@
-"""`fixes_for_origin`: from the facts of a risk or a doubt to its fixes."""
+"""Finds the fixes for one finding about a manifest, in terms of what its author can edit.
+
+An origin (`RiskOrigin`) is an object that the user applies, together with the facts about the
+trouble that it causes, such as a Deployment whose pods would get no node. `fixes_for_origin` picks
+the right kind of search for those facts. Its fixes show diffs of the manifest instead of patch
+commands.
+"""
 
 from __future__ import annotations
 
@@ -25,6 +31,7 @@ if TYPE_CHECKING:
     from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 
 _ONE_EVICTION: Final = (("maxUnavailable", 1), ("minAvailable", None))
+"""The fields with which a PodDisruptionBudget allows one eviction. None removes a field."""
 
 
 def fixes_for_origin(
@@ -35,7 +42,12 @@ def fixes_for_origin(
     is_cluster_assumed: bool = False,
     lacks_node: bool = False,
 ) -> Fixes:
-    """Return the fixes for its author. Without `search`, only those that need no simulation."""
+    """Return the fixes for the author of the object that `origin` names.
+
+    Without `search`, there are only fixes that need no simulation. `corrected` has the corrections
+    that were found for a mistake in the manifests. `is_cluster_assumed` is true for `check
+    --no-cluster`, and `lacks_node` if it is known that one more assumed node would help.
+    """
     return advise(
         problem_for_author(
             origin, search, corrected, is_cluster_assumed=is_cluster_assumed, lacks_node=lacks_node
@@ -51,13 +63,15 @@ def problem_for_author(
     is_cluster_assumed: bool = False,
     lacks_node: bool = False,
 ) -> AdviceProblem:
-    """Return the problem of an origin, whose fixes are worded as edits of the manifests."""
+    """Return the problem that `fixes_for_origin` solves. The parameters are the same."""
     problem = _problem_of(origin, search)
 
     def for_author(fix: Fix) -> Fix:
         if not isinstance(problem, ManualProblem):
-            fix = _after_apply(fix.for_manifests())
-        return _from_now(fix, origin.object, search.applied) if search and search.applied else fix
+            fix = _apply_before_deletion(fix.for_manifests())
+        if search and search.applied:
+            fix = _with_present_ready_count(fix, origin.object, search.applied)
+        return fix
 
     if is_cluster_assumed:
         return AssumedClusterProblem(problem, corrected, for_author, lacks_node=lacks_node)
@@ -65,54 +79,73 @@ def problem_for_author(
 
 
 def _problem_of(origin: RiskOrigin, search: OriginSearch | None) -> AdviceProblem:
+    """Return the problem for the origin's type of facts: with known steps, or with a search."""
     from kschedx.advice.remedies.manifest_steps import STEPS, steps_for
 
-    if isinstance(facts := origin.facts, RefusedChange):
-        way = _way_out(facts, origin.object, search)
-        return RefusedFieldProblem(with_old_value(facts.refused, way))
+    facts = origin.facts
+    if isinstance(facts, RefusedChange):
+        fix = _fix_for_refused_field(facts, origin.object, search)
+        return RefusedFieldProblem(with_old_value(facts.refused, fix))
     if facts is None or search is None or type(facts) in STEPS:
         return ManualProblem(steps_for(origin))
-    from kschedx.advice.problems.findings import PROBLEMS  # slow, and rarely needed
+    from kschedx.advice.problems.findings import PROBLEMS  # slow to import, and rarely needed
 
     return PROBLEMS[type(facts)](facts, search) or ManualProblem(())
 
 
-def _after_apply(fix: Fix) -> Fix:
-    """Let the deletion of a pod wait for the apply. Until then, it would come back as it is."""
-    first = fix.steps[0] if fix.steps else None
-    deletes = first is not None and first.code == RecreatePods.code and first.command
-    return replace(fix, steps=(APPLY, *fix.steps)) if deletes else fix
+def _apply_before_deletion(fix: Fix) -> Fix:
+    """If the fix begins by deleting pods, put the step "apply the manifests" before that.
+
+    A pod that is deleted before the apply would come back unchanged.
+    """
+    first_step = fix.steps[0] if fix.steps else None
+    deletes_pods = (
+        first_step is not None and first_step.code == RecreatePods.code and first_step.command
+    )
+    return replace(fix, steps=(APPLY, *fix.steps)) if deletes_pods else fix
 
 
 def corrected_values(
     origin: RiskOrigin, search: OriginSearch | None
 ) -> tuple[tuple[str, str | int | None], ...]:
-    """Return the values that a manual fix gives the field at fault, or the keys beside it."""
+    """Return the (key, value) pairs to write into the manifest, if a manual fix is that simple.
+
+    Each key is the field at fault, or a field beside it. A value of None removes the field. The
+    result is empty if the fix takes more than that, such as a command.
+    """
     facts = origin.facts
     if isinstance(facts, MistypedValue):
         return ((facts.key, facts.meant),)
     if isinstance(facts, BudgetNeverAllows):
-        is_written = origin.object == ObjectName.of(facts.budget)
-        return _ONE_EVICTION if is_written and facts.pods > 1 else ()
+        is_budget_at_fault = origin.object == ObjectName.of(facts.budget)
+        return _ONE_EVICTION if is_budget_at_fault and facts.pods > 1 else ()
     if isinstance(facts, RefusedChange) and facts.refused.remedy:
-        fix = _way_out(facts, origin.object, search)
-        return facts.refused.remedy.values if fix and not (fix.replayed or fix.commands) else ()
+        fix = _fix_for_refused_field(facts, origin.object, search)
+        if fix and not (fix.replayed or fix.commands):
+            return facts.refused.remedy.values
     return ()
 
 
-def _way_out(
+def _fix_for_refused_field(
     facts: RefusedChange, name: ObjectName, search: OriginSearch | None
 ) -> Candidate | None:
+    """Return the fix for a refused field: a simulated workaround, or else a manual step, if any."""
     return way_out(facts.refused, search.workarounds.get(name) if search else None)
 
 
-def _from_now(fix: Fix, name: ObjectName, applied: SimulatedApply) -> Fix:
-    """Count the Ready pods of today. Fixes are simulated once the change has got stuck."""
+def _with_present_ready_count(fix: Fix, name: ObjectName, applied: SimulatedApply) -> Fix:
+    """Return the fix with no more Ready pods before it than the workload `name` has today.
+
+    A fix is simulated from the point at which the change got stuck, but its reader starts from the
+    cluster before the change.
+    """
     target = applied.by_name.get(name)
-    end = fix.outcome
-    if end is None or target is None or not isinstance(target.before, Workload):
+    outcome = fix.outcome
+    if outcome is None or target is None or not isinstance(target.before, Workload):
         return fix
-    now = sum(pod.ready for pod in pods_of(applied.before, target.before))
-    if end.ready_before > now:
-        end = replace(end, ready_before=now, lowest_ready=min(end.lowest_ready, now))
-    return replace(fix, outcome=end)
+    ready_now = sum(pod.ready for pod in pods_of(applied.before, target.before))
+    if outcome.ready_before > ready_now:
+        outcome = replace(
+            outcome, ready_before=ready_now, lowest_ready=min(outcome.lowest_ready, ready_now)
+        )
+    return replace(fix, outcome=outcome)

@@ -1,4 +1,9 @@
-"""OriginSearch: what is simulated only once for all findings of an apply."""
+"""A cache of the simulations that the searches for fixes share within one apply.
+
+Applying manifests may give many findings, each with its origin: the object that causes it. Every
+finding gets its own search for fixes, but all start from the same simulated cluster. So the costly
+results are computed once, when they are first needed.
+"""
 
 from __future__ import annotations
 
@@ -19,15 +24,20 @@ class OriginSearch(Record, dict=True, eq=False):
     """The simulations that the searches for the origins of one apply share."""
 
     applied: SimulatedApply | None = None
-    """The manifests that are checked; None for a script."""
+    """The simulated apply of the manifests; None if the change is a script of commands."""
     _outcomes: dict[int, Outcomes] = field(default_factory=dict)
+    """The results of `outcomes`, by the `id` of the phase."""
 
     @cached_property
     def workarounds(self) -> Mapping[ObjectName, Candidate]:
+        """For each refused object, a fix with the commands after which the API server takes it."""
         return workarounds_in(self.applied.plan, self.applied.control_plane) if self.applied else {}
 
     def outcomes(self, phase: SimulatedApply) -> Outcomes:
-        """Return the simulator of fixes for the manifests, a group of hooks, or a stage."""
+        """Return the object that simulates fixes for one phase of the apply.
+
+        A phase is what is applied together: all manifests, a group of hooks, or one stage.
+        """
         from kschedx.advice.trials.applied_outcomes import AppliedOutcomes
 
         if id(phase) not in self._outcomes:

@@ -1,4 +1,9 @@
-"""PodProblem: a pod that waits in the cluster, after its cause has been diagnosed."""
+"""Finds and describes the fixes for a pod that is Pending now, once its cause is diagnosed.
+
+This answers the second half of `kschedx why POD`: what can be done? `advise` (`advice/pipeline.py`)
+calls `propose` for candidates, which are possible fixes, then judges and orders them, and calls
+`word` for their text. The card is the answer that is shown by default, with up to three fixes.
+"""
 
 from __future__ import annotations
 
@@ -43,23 +48,32 @@ from kschedx.model.cluster.ownership import job_of_pod
 from kschedx.model.cluster.use import MEASURED
 from kschedx.replay.engine.scheduler import Scheduler
 
-_MAX_HARMFUL: Final = 2
+_MAX_WARNINGS: Final = 2
+"""The most "Do not ..." warnings against harmful fixes, unless --all-fixes is given."""
 
 
 class PodProblem(EditProblem):
-    """The problem of `why` and `preempt`."""
+    """A pod that waits in the cluster, as `kschedx why` and `kschedx preempt` examine it."""
 
     found: Investigation
+    """The pod's diagnosis, with the evidence for it."""
     scheduler: Scheduler
     all_fixes: bool = False
+    """Whether the user has asked for the longer search of --all-fixes."""
     only_shown: bool = False
-    """Whether the fixes that the short screen does not show may be left out."""
+    """Whether the search may skip the fixes that would get no place on the card."""
     asked: Candidate | None = None
-    """The priority that `preempt` has simulated."""
+    """The fix that gives the pod the priority which `preempt` has simulated; None for `why`."""
     names_victims: bool = False
-    """Whether each fix names all its victims, as no row above it has those without a fix."""
+    """Whether each fix names all pods that it evicts.
+
+    That is needed if the answer does not already list the pods that are evicted without a fix.
+    """
     is_second: bool = False
-    """Whether the cause is the pod's second. No fix has an outcome while the first one lasts."""
+    """Whether this problem is the second of two causes that keep the pod Pending.
+
+    Its fixes are not simulated, because the first cause would defeat them all.
+    """
 
     @property
     def evidence(self) -> Evidence:
@@ -67,6 +81,7 @@ class PodProblem(EditProblem):
 
     @property
     def outcomes(self) -> Outcomes | None:
+        """The simulator that tells how far the workload gets with edits; None if there is none."""
         waiting = self.evidence.waiting
         return shared_outcomes(waiting) if waiting and not self.is_second else None
 
@@ -102,28 +117,34 @@ class PodProblem(EditProblem):
     def propose(self, review: Review) -> Iterator[Candidate]:
         incident = self._incident(review)
         candidates = incident.solve()
-        yield from (each for each in candidates if each.harm)
-        found = [each for each in candidates if not each.harm]
+        yield from (fix for fix in candidates if fix.harm)
+        harmless = [fix for fix in candidates if not fix.harm]
         if self.asked:
-            found = [self.asked, *(e for e in found if self.asked.codes[0] not in e.codes)]
-        accepted = list(filter(review.would_show, found)) or found
-        best = min(accepted, key=lambda each: sort_key(each, self.facts), default=None)
-        for candidate in found:
+            # The priority that was asked about replaces any other fix with that kind of edit.
+            asked_code = self.asked.codes[0]
+            harmless = [self.asked, *(fix for fix in harmless if asked_code not in fix.codes)]
+
+        accepted = list(filter(review.would_show, harmless)) or harmless
+        best = min(accepted, key=lambda fix: sort_key(fix, self.facts), default=None)
+        for candidate in harmless:
             yield candidate
+            # If even the best fix is not enough, the pod may have a second cause.
             if candidate is best and not (candidate.complete or self.is_second):
-                yield from self._for_second_cause()
-        if self.evidence.snapshot.unknown and (found or is_searched(incident)):
-            simulated = list(map(self.simulate, found))
+                yield from self._fix_for_second_cause()
+
+        # Fields that the snapshot lacks may leave the fixes in doubt.
+        if self.evidence.snapshot.unknown and (harmless or is_searched(incident)):
+            simulated = list(map(self.simulate, harmless))
             yield from map(Candidate.of_manual_step, steps_without_proof(simulated, self.evidence))
 
     def propose_more(self, review: Review, known: Sequence[Candidate]) -> list[Candidate]:
         incident = self._incident(review)
         if not (self.all_fixes and is_searched(incident)):
             return []
-        simulated = [each for each in known if not each.manual_step]
+        simulated = [fix for fix in known if not fix.manual_step]
         hints = hints_for(incident, self.found)
-        found = solve_pod_further(self.evidence, self.scheduler, hints, review, simulated)
-        return [with_note_on_pool(each, self.evidence.scale_up) for each in found]
+        further = solve_pod_further(self.evidence, self.scheduler, hints, review, simulated)
+        return [with_note_on_pool(fix, self.evidence.scale_up) for fix in further]
 
     @property
     def is_searched(self) -> bool:
@@ -131,6 +152,7 @@ class PodProblem(EditProblem):
         return is_searched(self._incident(Review()))
 
     def _incident(self, review: Review) -> PodIncident:
+        """Return the pod's trouble in the form in which the remedies get it."""
         incident = PodIncident(self.found, self.scheduler, self.outcomes, review)
         incident.wants_details = not self.only_shown
         incident.waiting_is_enough = self._waiting_suffices
@@ -146,16 +168,17 @@ class PodProblem(EditProblem):
             candidate = candidate.with_rows(KEEPS_PLACE)
         if self.names_victims and candidate.outcome and not candidate.harm:
             candidate = candidate.with_rows(*eviction_rows(candidate.outcome, self.wording))
-        return word_candidate(candidate.with_rows(*self._check_of_use(candidate)), self.wording)
+        return word_candidate(candidate.with_rows(*self._usage_check_rows(candidate)), self.wording)
 
     def with_remarks(self, fixes: Fixes) -> Fixes:
-        """Add the warnings, unless a fix contradicts them or the advice is to wait."""
-        evicted = {key for fix in fixes.items for key in (*fix.evicts, *_deleted_pods(fix))}
+        """Add the "Do not ..." warnings, unless a fix contradicts them or the advice is to wait."""
+        removed_pods = {key for fix in fixes.items for key in (*fix.evicts, *_deleted_pods(fix))}
         offered = {fix.edits for fix in fixes.items}
+        harmful = fixes.avoid if self.all_fixes else fixes.avoid[:_MAX_WARNINGS]
         avoid = [
             fix
-            for fix in fixes.avoid[: None if self.all_fixes else _MAX_HARMFUL]
-            if fix.edits not in offered and evicted.isdisjoint(_deleted_pods(fix))
+            for fix in harmful
+            if fix.edits not in offered and removed_pods.isdisjoint(_deleted_pods(fix))
         ]
         fixes = replace(fixes, shows_all=self.all_fixes).or_check(last_check(self.evidence))
         if any(fix.remedy_kind is RemedyKind.WAIT for fix in fixes.items):
@@ -163,24 +186,31 @@ class PodProblem(EditProblem):
         tempting = temptations(self.evidence.pod, self.evidence.cluster, fixes.items)
         return replace(fixes, avoid=tuple(avoid), tempting=tuple(tempting))
 
-    def _for_second_cause(self) -> Iterator[Candidate]:
-        """Yield the first fix that the pod's second cause would get alone."""
+    def _fix_for_second_cause(self) -> Iterator[Candidate]:
+        """Yield the best fix that the pod's second cause would get alone, if it has such a cause.
+
+        For a pod that the scheduler skips, as with a gate, that is what it would find if it tried.
+        """
         second = self.found.second
         evidence = self.evidence.if_tried if self.diagnosis.shows_if_tried else None
-        evidence = evidence if second is None else second.evidence
+        if second is not None:
+            evidence = second.evidence
         if evidence is None or evidence.situation not in LACKS_A_NODE:
             return
         problem = PodProblem(investigate(evidence), self.scheduler, is_second=True)
-        found = [
-            each for each in problem.propose(Review(FIX_RULES, problem.facts)) if not each.harm
-        ]
-        if best := min(found, key=lambda each: sort_key(each, problem.facts), default=None):
+        candidates = problem.propose(Review(FIX_RULES, problem.facts))
+        harmless = [fix for fix in candidates if not fix.harm]
+        if best := min(harmless, key=lambda fix: sort_key(fix, problem.facts), default=None):
             if not best.manual_step:
                 best = replace(best, steps=(), may_fall_short=True)
             yield replace(best, is_for_second_cause=True)
 
-    def _check_of_use(self, fix: Candidate) -> Iterator[Row]:
-        """Yield how to test the guess that a lower request will do, if any of its pods runs."""
+    def _usage_check_rows(self, fix: Candidate) -> Iterator[Row]:
+        """Yield rows with the `kubectl top` command that shows whether a lower request will do.
+
+        There are none unless the fix lowers a request on a guess, and a replica is Ready to
+        measure.
+        """
         cuts = (edit for edit in fix.edits if isinstance(edit, LowerRequest) and edit.proviso)
         resources = sorted({edit.resource for edit in cuts}.intersection(MEASURED))
         if resources and fix.outcome and fix.outcome.ready_before:
@@ -192,12 +222,13 @@ class PodProblem(EditProblem):
     @property
     def _waiting_suffices(self) -> bool:
         """Whether the advice is to wait, and that gets all pods a node without an eviction."""
-        advises = any(
+        advises_waiting = any(
             step.remedy is RemedyKind.WAIT for step in proposals_for(self.found).manual_steps
         )
-        waiting = self.evidence.waiting_outcome if advises else None
-        return waiting is not None and waiting.reaches_goal and not waiting.harm.most
+        outcome = self.evidence.waiting_outcome if advises_waiting else None
+        return outcome is not None and outcome.reaches_goal and not outcome.harm.most
 
 
 def _deleted_pods(fix: Fix) -> Iterator[str]:
+    """Return the pods that the fix's edits delete, as "namespace/name"."""
     return (key for edit in fix.edits if isinstance(edit, DeletePods) for key in edit.pods)

@@ -1,4 +1,10 @@
-"""PodIncident: a pod that waits in a cluster, whose fixes are simulated from that cluster on."""
+"""Asks all remedies for fixes for one Pending pod, and simulates what they propose.
+
+A remedy (`advice/remedies`) proposes one kind of fix, such as a lower request or a toleration. All
+that it sees of the trouble is an `Incident`. The incidents here test a proposal by making its edits
+in the cluster in which the pod waits, and simulating how far the workload then gets: the outcome.
+Start reading at `PodIncident.solve`.
+"""
 
 from collections.abc import Iterable
 from typing import Final
@@ -26,22 +32,29 @@ from kschedx.replay.simulate.experiment import Wanted
 from kschedx.replay.simulate.outcome import Outcome
 
 _MAX_COPIES: Final = 1000
+"""The most copies of a new pod that stand in for the pods which were not simulated."""
 
 
 class PodIncident(Incident):
-    """The incident of `why` and `preempt`."""
+    """A pod that waits in the cluster now, for `kschedx why` and `kschedx preempt`."""
 
     def __init__(
-        self, found: Investigation, scheduler: Scheduler, outcomes: Outcomes | None, review: Review
+        self,
+        investigation: Investigation,
+        scheduler: Scheduler,
+        outcomes: Outcomes | None,
+        review: Review,
     ) -> None:
-        self._evidence = found.evidence
+        self._evidence = investigation.evidence
         self._scheduler = scheduler
         self.review = review
         self.fixes = []
-        self.cluster = found.evidence.cluster
-        self.pod = found.evidence.pod
-        self.workload = found.evidence.template_owner or job_of_pod(self.pod, self.cluster.snapshot)
-        self.investigation = found
+        self.cluster = investigation.evidence.cluster
+        self.pod = investigation.evidence.pod
+        self.workload = investigation.evidence.template_owner or job_of_pod(
+            self.pod, self.cluster.snapshot
+        )
+        self.investigation = investigation
         self.outcomes = outcomes
 
     @property
@@ -51,13 +64,14 @@ class PodIncident(Incident):
     @property
     def is_rollout_stuck(self) -> bool:
         what_if = self._evidence.what_if
+        # A deadlock does not count if a newer template or a terminating pod explains the wait.
         ends_otherwise = what_if.outdated is not None or what_if.after_terminating is not None
         return (bool(what_if.deadlock) and not ends_otherwise) or self.waits_for_volume
 
     @property
     def has_old_pods_in_the_way(self) -> bool:
-        waiting = self.outcome(()) if self.is_rollout_stuck else None
-        return waiting is not None and not (waiting.reaches_goal or waiting.not_checked)
+        without_fix = self.outcome(()) if self.is_rollout_stuck else None
+        return without_fix is not None and not (without_fix.reaches_goal or without_fix.not_checked)
 
     @property
     def waits_for_volume(self) -> bool:
@@ -82,15 +96,20 @@ class PodIncident(Incident):
         return self.fixes
 
     def _consider(self, proposals: Iterable[Proposal]) -> None:
-        """Keep what works of one remedy. If nothing does, keep the edits that get furthest."""
+        """Simulate the proposals of one remedy, and keep those that work.
+
+        If none works, keep the one that gets the most pods Ready, provided that it beats waiting.
+        """
         partial_fixes = []
         has_worked = False
         for proposal in proposals:
             if isinstance(proposal, Candidate):
-                self._keep(proposal)
-            elif (fix := self._simulated(proposal)) is None:
+                self._keep(proposal)  # the remedy has examined it itself
                 continue
-            elif fix.complete:
+            fix = self._simulate_proposal(proposal)
+            if fix is None:
+                continue
+            if fix.complete:
                 self._keep(fix)
                 has_worked = True
             elif self._gets_further_than_waiting(fix):
@@ -100,8 +119,8 @@ class PodIncident(Incident):
         if partial_fixes and not has_worked:
             self._keep(max(partial_fixes, key=lambda fix: fix.outcome.ready if fix.outcome else 0))
 
-    def _simulated(self, proposal: Edits | Trial) -> Candidate | None:
-        """Return the edits with their outcome; None if they are not worth a simulation."""
+    def _simulate_proposal(self, proposal: Edits | Trial) -> Candidate | None:
+        """Return a candidate with the edits and their outcome; None if not worth a simulation."""
         trial = proposal if isinstance(proposal, Trial) else Trial(proposal)
         candidate = Candidate(trial.edits)
         if not trial.edits or self.outcomes is None or self.waiting_is_enough:
@@ -109,7 +128,7 @@ class PodIncident(Incident):
         if not are_supported(trial.edits, self.cluster.snapshot):
             return None
         if any(fix.complete and fix.codes == candidate.codes for fix in self.fixes):
-            return None
+            return None  # a fix with the same kinds of edits works already
         if not self.review.is_worth_simulating(candidate, self.fixes):
             return None
 
@@ -121,24 +140,27 @@ class PodIncident(Incident):
         return candidate.with_harm(forbidden_reason(candidate.edits, self.pod, self.cluster))
 
     def _gets_further_than_waiting(self, fix: Candidate) -> bool:
+        """Return whether a harmless partial fix gets more pods Ready than doing nothing does."""
         if not (fix.is_partial and fix.outcome) or fix.harm or fix.edits[0].scales_to:
             return False
-        waiting = self.outcome(())
-        return waiting is not None and fix.outcome.ready > waiting.ready
+        without_fix = self.outcome(())
+        return without_fix is not None and fix.outcome.ready > without_fix.ready
 
     def _keep(self, candidate: Candidate) -> None:
-        # To undo the culprit's change is harmless, even if the same edit does harm otherwise.
-        alike = (fix for fix in self.fixes if bool(fix.harm) == bool(candidate.harm))
-        if all(candidate.edits != fix.edits for fix in alike):
+        """Add the candidate to the fixes, unless they have the same edits already."""
+        # The same edits may be kept both as harmful and as harmless: undoing the change that is
+        # to blame is harmless, even if that edit does harm otherwise.
+        comparable = (fix for fix in self.fixes if bool(fix.harm) == bool(candidate.harm))
+        if all(candidate.edits != fix.edits for fix in comparable):
             add_to_fixes(with_note_on_pool(candidate, self._evidence.scale_up), self.fixes)
 
 
 class NewPodIncident(PodIncident):
-    """The incident of `check`: a pod of the manifests, in the cluster with all of them applied."""
+    """A new pod of the manifests that `kschedx check` has applied in a simulation."""
 
     is_foreseen = True
     more_pods: int = 0
-    """The number of further pods like it that need a node too."""
+    """The number of further pods like this one that need a node, but are not in the cluster."""
 
     @cached_property
     def cluster_with_all_pods(self) -> ClusterView:
@@ -149,14 +171,15 @@ class NewPodIncident(PodIncident):
         return cluster
 
     def can_make(self, edit: Edit) -> bool:
+        # The user cannot add nodes by hand to a group that an autoscaler manages.
         if self._autoscaler and is_up_to(self._autoscaler, edit, self.cluster_with_all_pods):
             return False
-        # Admission would add the field again.
+        # What admission adds to the pod is not in the template, and would be added again.
         if isinstance(edit, PodEdit) and changes_additions(self.pod, edit.apply_to_pod(self.pod)):
             return False
-        return self.investigation is None or proposer_for(self.investigation.diagnosis).allows(
-            (edit,)
-        )
+        if self.investigation is None:
+            return True
+        return proposer_for(self.investigation.diagnosis).allows((edit,))
 
     @cached_property
     def _autoscaler(self) -> Autoscaler | None:

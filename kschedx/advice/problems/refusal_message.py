@@ -1,4 +1,9 @@
-"""The one sentence with which a command stops if the API server would refuse a field."""
+"""The error message with which a command stops if the API server would refuse a field.
+
+For example, the rollout of a Deployment with a changed selector cannot be simulated, because that
+field is immutable. The message gives the API server's reason and, if one is known, a way to make
+the change anyway.
+"""
 
 from kschedx.advice.candidate import Candidate
 from kschedx.advice.pipeline import advise
@@ -8,12 +13,20 @@ from kschedx.model.api.validation import InvalidField
 
 
 def refusal_message(refused: InvalidField, fix: Candidate | None = None) -> str:
-    """Return the sentences that say why the API server rejects a field, and what to do."""
-    clause = f"the API server refuses it: {refused.message}"
-    if (fix := fix or way_out(refused, None)) is None:
-        return clause
-    steps = (step.command or step.message for step in fix.steps if fix.commands)
-    keep = "Either keep the old value, or do this." if may_keep_old_value(refused, fix) else ""
+    """Return the sentences that say why the API server rejects a field, and what to do.
 
-    texts = (each.text for each in advise(RefusedFieldProblem([fix])).items)
-    return " ".join(filter(None, (f"{clause}.", keep, *texts, ", then ".join(steps))))
+    `fix` is a simulated workaround, if the caller has one. Otherwise the field's usual manual fix
+    is used. Without either, the message has only the reason.
+    """
+    reason = f"the API server refuses it: {refused.message}"
+    fix = fix or way_out(refused, None)
+    if fix is None:
+        return reason
+
+    sentences = [f"{reason}."]
+    if may_keep_old_value(refused, fix):
+        sentences.append("Either keep the old value, or do this.")
+    sentences.extend(worded.text for worded in advise(RefusedFieldProblem([fix])).items)
+    if fix.commands:
+        sentences.append(", then ".join(step.command or step.message for step in fix.steps))
+    return " ".join(filter(None, sentences))

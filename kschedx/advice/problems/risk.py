@@ -1,4 +1,10 @@
-"""RiskProblem: the worst risk of a rollout, a drain, a failure, a script or manifests."""
+"""Finds and describes the fixes for the worst risk of a planned change.
+
+The change is a rollout, a drain, a failure of nodes, a script or manifests. A risk is something bad
+that its simulation has shown, such as "the rollout of web gets stuck". A `Goal` stands for removing
+one risk: it simulates the change again with proposed edits. `advise` (`advice/pipeline.py`) calls
+the methods of `RiskProblem`, beginning with `propose`, which returns candidates (possible fixes).
+"""
 
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
@@ -60,24 +66,37 @@ class RiskProblem(AdviceProblem):
     """The problem of removing one risk. If no edit does, the next risks are tried."""
 
     risk: Risk
+    """The risk that the answer is about."""
     goals: Sequence[Goal]
+    """The goals to try, in order."""
     result: ChangeResult | None = None
-    """The whole change, if it was assessed."""
+    """The assessment of the whole change; None if only a part of it was simulated."""
     of_origin: Callable[[RiskOrigin], AdviceProblem] = lambda origin: ManualProblem(
         steps_for(origin)
     )
-    """The function that gives the problem of the risk's origin, if the remedies find no fix."""
-    _of_origin: dict[Edits, AdviceProblem] = field(default_factory=dict)
-    """The edits that this problem has proposed, which it also prices and words."""
-    _solved: list[Goal] = field(default_factory=list)
+    """The function that builds the problem of the risk's origin: the object that causes it.
+
+    That problem is asked for candidates if the remedies find no fix.
+    """
+    _origin_problems: dict[Edits, AdviceProblem] = field(default_factory=dict)
+    """For the edits that came from the origin's problem, that problem, which also words them."""
+    _searched_goals: list[Goal] = field(default_factory=list)
+    """The goals that have been searched; only the one that gave the fixes, once there is one."""
     _tried: dict[Edits, TriedFix] = field(default_factory=dict)
+    """For the edits of each simulated candidate, their simulation."""
 
     @classmethod
     def of_change(cls, result: ChangeResult, *, wants_all: bool) -> Self:
+        """Create the problem of a change that has risks.
+
+        `wants_all` says whether to search also for the fixes that only --details shows.
+        """
         goals = goals_of(result, wants_all=wants_all)
-        # A loss that no written object causes, as that of a local disk, has no fix of its own.
+        # The answer may begin with a loss of data instead of the worst risk. If no written object
+        # causes that loss, as with a local disk, it has no fix of its own.
         leading = result.assessment.leading_risk
-        return cls(leading if leading.origin else result.assessment.risks[0], list(goals), result)
+        risk = leading if leading.origin else result.assessment.risks[0]
+        return cls(risk, list(goals), result)
 
     @classmethod
     def of_goal(cls, goal: Goal) -> Self:
@@ -90,43 +109,56 @@ class RiskProblem(AdviceProblem):
         return _facts_of(self.goals[0])
 
     def propose(self, review: Review) -> list[Candidate]:
-        found: list[Candidate] = []
+        """Search the goals in order, until one has a harmless fix.
+
+        If that goal is about another risk than `risk`, or if no goal has such a fix, the steps
+        that a person can take about `risk` come first.
+        """
+        fallbacks: list[Candidate] = []
+        # The block ends early if it uses up its allowance of work.
         with Allowance(SearchKind.FIXES):
             for goal in islice(by_cause(self.goals), _MAX_GOALS):
                 review.problem = replace(_facts_of(goal), workload=goal.item())
-                own = self._for_goal(goal, review)
-                if all(each.harm for each in own):
-                    found = found or own
-                elif _answers(goal, self.risk):
-                    self._solved[:] = [goal]
-                    return own
+                candidates = self._candidates_for_goal(goal, review)
+                if all(fix.harm for fix in candidates):
+                    fallbacks = fallbacks or candidates  # they become "Do not ..." warnings
+                elif _addresses_risk(goal, self.risk):
+                    self._searched_goals[:] = [goal]
+                    return candidates
                 else:
                     note = Row(Label.NOTE, f"this is only for another risk: {goal.risk.clause}")
-                    found += (replace(e.with_rows(note), is_for_lesser_risk=True) for e in own)
+                    for fix in candidates:
+                        fallbacks.append(replace(fix.with_rows(note), is_for_lesser_risk=True))
                     break
-        return [*self._without_edits(review), *found]
+        return [*self._fallback_candidates(review), *fallbacks]
 
-    def _for_goal(self, goal: Goal, review: Review) -> list[Candidate]:
-        """Return what the solver finds for one goal, with the steps that are not simulated."""
-        self._solved.append(goal)
+    def _candidates_for_goal(self, goal: Goal, review: Review) -> list[Candidate]:
+        """Return what the search finds for one goal, with the steps that are not simulated."""
+        self._searched_goals.append(goal)
         solved = solve(goal, review)
         stuck = goal.rollout
-        found = [self._priced(each, goal) for each in solved if not each.harm]
+        harmless = [self._add_steps_and_costs(fix, goal) for fix in solved if not fix.harm]
         if stuck is not None:
-            found += advice_for_rollout(stuck, tuple(found))
+            harmless += advice_for_rollout(stuck, tuple(harmless))
             rollouts = self.result.rollouts if self.result else ()
-            if any(e.stuck is stuck and e.is_under_way and e.run_with_undo.undo for e in rollouts):
-                found += rollback_of(stuck)
-        return [*advice_for_drain(goal, found), *(each for each in solved if each.harm)]
+            # Only a rollout that has already begun in the cluster can be rolled back.
+            can_roll_back = any(
+                rollout.stuck is stuck and rollout.is_under_way and rollout.run_with_undo.undo
+                for rollout in rollouts
+            )
+            if can_roll_back:
+                harmless += rollback_of(stuck)
+        return [*advice_for_drain(goal, harmless), *(fix for fix in solved if fix.harm)]
 
-    def _priced(self, candidate: Candidate, goal: Goal) -> Candidate:
+    def _add_steps_and_costs(self, candidate: Candidate, goal: Goal) -> Candidate:
+        """Return a simulated candidate with its steps and costs, and remember its simulation."""
         if not candidate.replayed:
             return candidate
-        latest = {tried.trial.edits: tried for tried in goal.tried.values()}
-        self._tried[candidate.edits] = TriedFix(latest[candidate.edits])
+        latest_by_edits = {tried.trial.edits: tried for tried in goal.tried.values()}
+        self._tried[candidate.edits] = TriedFix(latest_by_edits[candidate.edits])
         return self._tried[candidate.edits].priced(candidate)
 
-    def _without_edits(self, review: Review) -> Iterator[Candidate]:
+    def _fallback_candidates(self, review: Review) -> Iterator[Candidate]:
         """Yield what a person can do about a risk that no edit removes."""
         if (result := self.result) is None:
             return
@@ -136,81 +168,88 @@ class RiskProblem(AdviceProblem):
             if result.drain and not result.drain.blockers:
                 yield from manual_fixes(result.drain.worst, result.drain.run)
         yield from advice_for_failure(self.risk, result.worst.world)
-        # Only for a claim of its own do they speak of manifests.
+        # An origin that is a claim is left out: its steps are about editing the claim's manifest.
         if self.risk.origin and self.risk.origin.object.kind != PersistentVolumeClaim.kind_name:
             problem = self.of_origin(self.risk.origin)
             if problem.facts.pod is not None:
                 review.problem = problem.facts
             for candidate in problem.propose(review):
-                self._of_origin[candidate.edits] = problem
+                self._origin_problems[candidate.edits] = problem
                 yield candidate
 
     def simulate(self, candidate: Candidate) -> Candidate:
-        problem = self._of_origin.get(candidate.edits)
+        problem = self._origin_problems.get(candidate.edits)
         return problem.simulate(candidate) if problem else candidate
 
     def _trial_of(self, candidate: Candidate) -> TriedFix | None:
-        is_own = candidate.replayed and not (
-            candidate.context or candidate.edits in self._of_origin
-        )
-        return self._tried.get(candidate.edits) if is_own else None
+        """Return the simulation of the change with the candidate's edits; None if there is none."""
+        # A candidate with a context of its own, such as a rollback, was simulated in another way.
+        if not candidate.replayed or candidate.context or candidate.edits in self._origin_problems:
+            return None
+        return self._tried.get(candidate.edits)
 
     def repeat(self, candidate: Candidate) -> Repetition | None:
-        own = self._trial_of(candidate)
-        return own.repeat() if own else None
+        trial = self._trial_of(candidate)
+        return trial.repeat() if trial else None
 
     def holds(self, candidate: Candidate, place: int) -> bool:
-        own = self._trial_of(candidate)
-        if own is None or not candidate.complete or place >= own.tried.goal.wanted:
+        """Return whether a fix works in all orders of events. Only shown fixes are tested."""
+        trial = self._trial_of(candidate)
+        if trial is None or not candidate.complete or place >= trial.tried.goal.wanted:
             return True
-        return own.tried.holds_in_all_orders
+        return trial.tried.holds_in_all_orders
 
     def word(self, candidate: Candidate) -> Fix:
-        if problem := self._of_origin.get(candidate.edits):
+        if problem := self._origin_problems.get(candidate.edits):
             return problem.word(candidate)
         if candidate.harm:
-            goal = self._solved[0]
+            goal = self._searched_goals[0]
+            # For a rollout, names omit the pod's namespace. Otherwise they are written in full.
             wording = wording_for(goal.pod(), goal.cluster, None if goal.rollout else "")
             return word_candidate(candidate, wording)
-        if (own := self._trial_of(candidate)) is None:
-            return (
-                word_candidate(candidate, candidate.context)
-                if candidate.context
-                else Fix.of(candidate)
-            )
+        trial = self._trial_of(candidate)
+        if trial is None:
+            if candidate.context:
+                return word_candidate(candidate, candidate.context)
+            return Fix.of(candidate)
         if keeps_place(candidate, self.facts):
             candidate = candidate.with_rows(KEEPS_PLACE)
-        return own.worded(candidate)
+        return trial.worded(candidate)
 
     def with_remarks(self, fixes: Fixes) -> ChangeFixes:
         """Add what the trials have shown about a rollout or a drain that is stuck."""
-        found = ChangeFixes.of(fixes)
-        goal = next(iter(self._solved), None)
-        if goal is None:
-            return found
-        helping = {fix.codes for fix in fixes.items}
-        simulated = (f for f in fixes.items if goal.rollout and f.replayed and _is_of_cluster(f))
+        change_fixes = ChangeFixes.of(fixes)
+        if not self._searched_goals:
+            return change_fixes
+        goal = self._searched_goals[0]
+        helping_codes = {fix.codes for fix in fixes.items}
+        simulated: list[Fix] = []
+        if goal.rollout:
+            simulated = [fix for fix in fixes.items if fix.replayed and _has_plain_edits(fix)]
         rollouts = {fix.edits: goal.simulate(Trial(fix.edits)).rollout for fix in simulated}
+        failures = goal.failed | goal.impossible
         return replace(
-            found,
-            avoid=tuple(fix for fix in fixes.avoid if goal.drain or fix.codes not in helping),
+            change_fixes,
+            avoid=tuple(fix for fix in fixes.avoid if goal.drain or fix.codes not in helping_codes),
             is_for_stop=bool(goal.rollout or goal.drain),
-            runs={edits: each.run for edits, each in rollouts.items() if each},
+            runs={edits: rollout.run for edits, rollout in rollouts.items() if rollout},
             failed=tuple(
-                each
-                for codes, each in (goal.failed | goal.impossible).items()
-                if codes not in helping
+                failed for codes, failed in failures.items() if codes not in helping_codes
             ),
             later_obstacle=later_obstacle(goal),
         )
 
 
-def _is_of_cluster(fix: Fix) -> bool:
+def _has_plain_edits(fix: Fix) -> bool:
+    """Return whether a fix has edits that a goal can simulate, unlike a correction or advice."""
     return not isinstance(fix.edits[0], CorrectChange | ManualStep)
 
 
 def _facts_of(goal: Goal) -> ProblemFacts:
-    """Return what `why` would know of the problem, once it has happened."""
+    """Return what the rules for fixes need to know about the goal's problem.
+
+    These are the facts that `kschedx why` would have, once the problem has really happened.
+    """
     evidence = goal.investigation.evidence if goal.investigation else None
     if goal.drain is not None:
         return ProblemFacts(
@@ -223,10 +262,13 @@ def _facts_of(goal: Goal) -> ProblemFacts:
         can_be_repeated=True,
         before_change=stored.template if stored else None,
         is_new_workload=stored is None and goal.owner in goal.run.world.subjects,
-        exceeds_quota=any(isinstance(each, QuotaRefusal) for each in goal.without_edits.refusals),
+        exceeds_quota=any(
+            isinstance(refusal, QuotaRefusal) for refusal in goal.without_edits.refusals
+        ),
     )
     if stuck is None:
-        # The victim of a preemption has a claim to a priority, so those rules are not for it.
+        # A victim of preemption may rightly need a higher priority. Leaving out its pod keeps the
+        # rules about a pod's priority from dropping that fix.
         is_victim = bool(preemptors_of(goal.owner, goal.run.world))
         pod = evidence.pod if evidence and not is_victim else None
         return replace(facts, pod=pod, evidence=evidence)
@@ -241,73 +283,76 @@ def _facts_of(goal: Goal) -> ProblemFacts:
 
 
 def _culprit_of(stuck: StuckRollout) -> Culprit | None:
-    """Return the pods that will take the place of an old pod, as the culprit."""
+    """Blame the other pods that take the room which the rollout frees; None if none does."""
     cluster = stuck.cluster
-    world = stuck.worst.world
-    takers = [live.pod for live in world.store.pods.with_keys(e.pod for e in stuck.run.thieves)]
-    if not takers:
+    store = stuck.worst.world.store
+    keys = (competitor.pod for competitor in stuck.run.thieves)
+    competitors = [live.pod for live in store.pods.with_keys(keys)]
+    if not competitors:
         return None
-    name = top_workload(takers[0], cluster.snapshot)
+    name = top_workload(competitors[0], cluster.snapshot)
     change = RecentChange(ChangeCode.PLACE_TAKEN, name, str(name), "takes the place")
-    running = sum(bool(pod.spec.node_name) for pod in replicas(takers[0], cluster))
-    return Culprit((), displacement=Suspect(change, tuple(takers), replicas=running))
+    running = sum(bool(pod.spec.node_name) for pod in replicas(competitors[0], cluster))
+    return Culprit((), displacement=Suspect(change, tuple(competitors), replicas=running))
 
 
 def first_fix(result: ChangeResult, risk: Risk) -> Fix | None:
     """Return the best fix for one risk of a change; None if there is none."""
-    goals = (each for each in goals_of(result, wants_all=False) if each.risk.key == risk.key)
-    problem = RiskProblem(risk, [replace(each, wanted=1) for each in goals], result)
+    goals = (goal for goal in goals_of(result, wants_all=False) if goal.risk.key == risk.key)
+    problem = RiskProblem(risk, [replace(goal, wanted=1) for goal in goals], result)
     return next(iter(advise(problem).items), None)
 
 
 def goals_of(result: ChangeResult, *, wants_all: bool) -> Iterator[Goal]:
-    """Yield a goal for each risk that has proposers. What is stuck comes first."""
+    """Yield a goal for each risk of the change that a remedy may remove.
+
+    If a drain or a rollout gets stuck, only those get goals. There are none if the change is
+    refused, or is too large to simulate.
+    """
     risks = result.assessment.risks
     drain = result.drain
-    made = (run.world.choices for run in result.runs[1:MAX_RUNS] if run is not result.worst)
-    goal = partial(
-        Goal, options=result.options, known=risks, orders=list(made), wants_all=wants_all
+    other_orders = [run.world.choices for run in result.runs[1:MAX_RUNS] if run is not result.worst]
+    make_goal = partial(
+        Goal, options=result.options, known=risks, orders=other_orders, wants_all=wants_all
     )
-    is_absurd = any(
-        each.is_subject and each.wanted - each.before > MAX_PODS_PER_CONTROLLER
-        for each in result.effects
+    adds_too_many_pods = any(
+        effect.is_subject and effect.wanted - effect.before > MAX_PODS_PER_CONTROLLER
+        for effect in result.effects
     )
     if (
-        is_absurd
+        adds_too_many_pods
         or result.worst.world.stopped_because
         or change_outcome(result.assessment) is ChangeOutcome.REFUSED
     ):
         return
+
     if drain is not None and drain.blockers is not None:
         stuck = drain.blockers.stuck
-        yield goal(
-            next(e for e in result.risks_of(DRAIN) if has_remedies(e.code)),
-            stuck.scenario.whole(stuck),
-            drain=drain,
-        )
-    for each in result.rollouts:
-        if each.outcome.finding:
-            run = each.worst.scenario.whole(each.worst)
-            yield goal(result.risks_of(each.worst.owner)[0], run, rollout=each.stuck)
-    is_stuck = (drain and drain.outcome.finding) or any(
-        each.outcome.finding for each in result.rollouts
-    )
-    if is_stuck:
+        drain_risk = next(risk for risk in result.risks_of(DRAIN) if has_remedies(risk.code))
+        yield make_goal(drain_risk, stuck.scenario.whole(stuck), drain=drain)
+    for rollout in result.rollouts:
+        if rollout.outcome.finding:
+            run = rollout.worst.scenario.whole(rollout.worst)
+            yield make_goal(result.risks_of(rollout.worst.owner)[0], run, rollout=rollout.stuck)
+    is_drain_stuck = drain and drain.outcome.finding
+    if is_drain_stuck or any(rollout.outcome.finding for rollout in result.rollouts):
         return
+
     for risk in risks:
+        # The outage of a webhook names no workload, but the goal finds the one that serves it.
         has_owner = risk.workload is not None or risk.code is RiskCode.OUTAGE
         is_simulated = risk.origin is None or risk.origin.about == NEXT_ROLLOUT
+        # A risk with a `part` comes from the analysis of a drain or rollout, as handled above.
         if has_owner and is_simulated and has_remedies(risk.code) and not risk.part:
             run = result.run_with(risk)
             has_restarts = risk.code is RiskCode.NO_RESTART and run is result.worst
-            yield goal(risk, run, result=result if has_restarts else None)
+            yield make_goal(risk, run, result=result if has_restarts else None)
 
 
-def _answers(goal: Goal, worst: Risk) -> bool:
-    """Return whether the fixes for a goal are about the risk in the first sentence."""
+def _addresses_risk(goal: Goal, worst: Risk) -> bool:
+    """Return whether the fixes for a goal address `worst`, the risk that the answer is about."""
     if worst.code is RiskCode.DATA_LOSS:
         return False  # whatever lets the pods start afterwards, the data is gone
-    is_same = goal.risk.key == worst.key or (
-        worst.workload and goal.risk.workload == worst.workload
-    )
-    return bool(is_same or goal.rollout or goal.drain)
+    is_same_risk = goal.risk.key == worst.key
+    is_same_workload = worst.workload and goal.risk.workload == worst.workload
+    return bool(is_same_risk or is_same_workload or goal.rollout or goal.drain)

@@ -1,4 +1,9 @@
-"""Finds the workloads that have one risk from the same cause, and words one fix for them all."""
+"""Groups the workloads that a change puts at risk by cause, so that one fix serves them all.
+
+For example, a new taint keeps the next pods of five Deployments off their nodes. Each Deployment
+has a `Goal`: to remove its risk. `by_cause` merges the five goals into one, and `for_all` describes
+one fix for all five workloads.
+"""
 
 from collections.abc import Iterator, Sequence
 from typing import Final
@@ -15,50 +20,68 @@ from kschedx.diagnosis.rows.outcomes import both_or_all
 from kschedx.diagnosis.rows.row import Label, Row
 
 _MAX_EDITED_BYSTANDERS: Final = 8
-"""A change may put many workloads at risk that it does not write. No fix patches more."""
+"""The most bystanders that one fix patches.
+
+A bystander is a workload that the change puts at risk without writing it. There may be many.
+"""
 
 
 def by_cause(goals: Sequence[Goal]) -> Iterator[Goal]:
-    """Yield one goal for each cause. It has the goals of the other workloads with that cause."""
-    left = list(goals)
-    while left:
-        goal = left.pop(0)
-        alike = [other for other in left if _has_same_cause(goal, other)]
-        bystanders = [each for each in (goal, *alike) if each.owner not in each.run.world.subjects]
-        if alike and len(bystanders) <= _MAX_EDITED_BYSTANDERS:
-            left = [other for other in left if all(other is not each for each in alike)]
+    """Yield one goal for each cause, with the other goals of that cause in its field `alike`.
+
+    Goals are not merged if their fix would patch too many bystanders.
+    """
+    remaining = list(goals)
+    while remaining:
+        goal = remaining.pop(0)
+        alike = [other for other in remaining if _has_same_cause(goal, other)]
+        bystander_count = sum(not _is_written(member) for member in (goal, *alike))
+        if alike and bystander_count <= _MAX_EDITED_BYSTANDERS:
+            merged_ids = {id(other) for other in alike}
+            remaining = [other for other in remaining if id(other) not in merged_ids]
             goal = replace(goal, alike=alike)
         yield goal
 
 
+def _is_written(goal: Goal) -> bool:
+    """Return whether the user's change itself writes the goal's workload."""
+    return goal.owner in goal.run.world.subjects
+
+
 def _has_same_cause(goal: Goal, other: Goal) -> bool:
+    """Return whether the risks of two different workloads probably have one cause."""
     if goal.drain or other.drain or goal.owner == other.owner:
         return False
     if goal.rollout and other.rollout:
-        return _cause(goal.rollout) == _cause(other.rollout)
-    if all(each.owner in each.run.world.subjects for each in (goal, other)):
+        return _cause_key(goal.rollout) == _cause_key(other.rollout)
+    if _is_written(goal) and _is_written(other):
         return goal.risk.code is other.risk.code
-    # A new taint or label takes the pods of a DaemonSet, and the next pod of any other workload.
-    of_cluster = (RiskCode.NO_RESTART, RiskCode.REMOVED)
-    are_of_cluster = goal.risk.code in of_cluster and other.risk.code in of_cluster
-    return are_of_cluster and drain_in(goal.run) is None
+    # One change of a node's taints or labels gives two kinds of risk: a DaemonSet loses its pods
+    # there, and any other workload could not replace a pod.
+    codes = (RiskCode.NO_RESTART, RiskCode.REMOVED)
+    come_from_cluster = goal.risk.code in codes and other.risk.code in codes
+    return come_from_cluster and drain_in(goal.run) is None
 
 
-def _cause(stuck: StuckRollout) -> tuple[object, ...]:
-    """Return the codes of the diagnosis of its Pending pod, and of its refusals."""
-    return stuck.pending and stuck.pending.diagnosis.code, *(e.code for e in stuck.run.refusals)
+def _cause_key(stuck: StuckRollout) -> tuple[object, ...]:
+    """Return a key for why a rollout is stuck: the codes of its diagnosis and its refusals."""
+    diagnosis_code = stuck.pending.diagnosis.code if stuck.pending else None
+    return diagnosis_code, *(refusal.code for refusal in stuck.run.refusals)
 
 
 def for_all(fix: Fix, parts: Sequence[Fix], tried: Tried) -> Fix:
-    """Return a fix with its `parts` for the other workloads, and with what it does for them."""
+    """Return one fix for all workloads with the same cause, which says what it does for them.
+
+    `fix` is for the first workload, and `parts` has the same fix for each other one that is
+    edited. `tried` is the simulation of the change with all those edits.
+    """
     is_rollout = tried.goal.rollout is not None
-    left = [other.goal.name for other in tried.still_failing]
-    if left and is_rollout:
-        stay = inflect(len(left), "stays", "stay")
-        fix = fix.with_rows(Row(Label.NOTE, f"{join_few_names(left)} {stay} stuck"))
+    still_failing = [other.goal.name for other in tried.still_failing]
+    if still_failing and is_rollout:
+        verb = inflect(len(still_failing), "stays", "stay")
+        fix = fix.with_rows(Row(Label.NOTE, f"{join_few_names(still_failing)} {verb} stuck"))
     elif is_rollout and tried.same_cause_results:
-        fix = with_result_row(
-            fix, f"{both_or_all(len(tried.same_cause_results) + 1)} rollouts complete"
-        )
+        rollout_count = len(tried.same_cause_results) + 1
+        fix = with_result_row(fix, f"{both_or_all(rollout_count)} rollouts complete")
     edited = tried.goal.edits_of_others(tried.trial)
-    return with_parts(fix, parts, [each.name for each in tried.goal.alike if each.owner in edited])
+    return with_parts(fix, parts, [goal.name for goal in tried.goal.alike if goal.owner in edited])

@@ -1,4 +1,9 @@
-"""The fixes for a script: its corrections, and then those of the search."""
+"""Finds the fixes for a script of kubectl or helm commands, as `kschedx try` simulates it.
+
+The fixes come from three sources. Corrections mend a mistake in the script itself, such as a
+misspelled value. Workarounds are commands after which the API server accepts a change that it has
+refused. The usual search (`RiskProblem`) proposes other edits, such as more nodes.
+"""
 
 import json
 from collections.abc import Iterator, Sequence
@@ -28,84 +33,118 @@ from kschedx.changes.detection.assess import assess
 from kschedx.changes.detection.detectors.namespaces import is_namespace_loss
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.origin import RiskOrigin
-from kschedx.changes.verdicts.risk import origin_of
+from kschedx.changes.verdicts.risk import Issue, origin_of
 from kschedx.model.api.field_paths import with_field
 from kschedx.model.snapshot.files.manifests import parse_manifests
 from kschedx.replay.apiserver.corrections import FieldCorrection
 from kschedx.replay.apiserver.write import Write
 
-_QUICK: Final = {"order": "worst", "new_pods": False}
+_QUICK_OPTIONS: Final = {"order": "worst", "new_pods": False}
+"""Options for a cheaper assessment: only the worst order of events, and no unrelated new pods."""
 
 
 def script_fixes(result: ChangeResult, run: SimulatedScript, *, wants_all: bool) -> ChangeFixes:
-    """Return the fixes for the worst risk of a script, and the part that is to blame for it."""
+    """Return the fixes for the worst risk of a script, and the part that is to blame for it.
+
+    `result` is the script's assessment, and `run` its simulation. `wants_all` says whether to
+    search also for the fixes that only --details shows.
+    """
     script = run.scenario.with_step(ends_with=None)
     options = replace(result.options, undo=False, explains=0)
 
     def reassess(corrections: Sequence[FieldCorrection], in_all_orders: bool) -> ChangeResult:  # noqa: FBT001
         scenario = script.with_step(corrections=corrections)
-        return assess(scenario, options if in_all_orders else replace(options, **_QUICK))
+        return assess(scenario, options if in_all_orders else replace(options, **_QUICK_OPTIONS))
 
     change = CorrectableChange(result, script_parts(run), reassess)
     issues = result.assessment.issues
-    worst = [each for each in issues if may_be_corrected(each)][:1]
-    if worst and is_namespace_loss(worst[0]):
-        keeping = (replace(each, keeps_purpose=True) for each in steps_for(origin_of(worst[0])))
-        corrected = Corrected(first=tuple(keeping))
-    else:
-        corrected = corrections_for(change, worst[0]) if worst else Corrected()
+    correctable = [issue for issue in issues if may_be_corrected(issue)]
+    corrected = _find_corrections(change, correctable[0]) if correctable else Corrected()
     corrected = _with_workarounds(corrected, run)
+
     problem: AdviceProblem = ManualProblem(())
     if result.assessment.risks:
-        problem = replace(RiskProblem.of_change(result, wants_all=wants_all), of_origin=_of_origin)
+        problem = replace(
+            RiskProblem.of_change(result, wants_all=wants_all), of_origin=_problem_of_origin
+        )
     problem = CorrectedProblem(problem, corrected)
     if all(command.program == "helm" for command in run.commands if command.may_change):
+        # Helm would undo a patch, so the fixes must become arguments of the command.
         from kschedx.advice.problems.helm_values import HelmProblem
 
-        problem = HelmProblem(problem, next(iter(worst), issues[0]), result, run, corrected)
-    named = result.assessment.leading_risk.workload if result.assessment.risks else None
+        worst_issue = correctable[0] if correctable else issues[0]
+        problem = HelmProblem(problem, worst_issue, result, run, corrected)
+
+    leading_workload = result.assessment.leading_risk.workload if result.assessment.risks else None
     return replace(
         ChangeFixes.of(advise(problem)),
         blamed=corrected.blamed,
-        rows=tuple(blame_rows(corrected.blamed, named, has_lines=run.has_lines)),
+        rows=tuple(blame_rows(corrected.blamed, leading_workload, has_lines=run.has_lines)),
     )
 
 
-def _of_origin(origin: RiskOrigin) -> AdviceProblem:
+def _find_corrections(change: CorrectableChange, issue: Issue) -> Corrected:
+    """Return the changes of the script that remove an issue."""
+    if not is_namespace_loss(issue):
+        return corrections_for(change, issue)
+    # The steps that keep a namespace are known, and need no search.
+    steps = steps_for(origin_of(issue))
+    return Corrected(first=tuple(replace(step, keeps_purpose=True) for step in steps))
+
+
+def _problem_of_origin(origin: RiskOrigin) -> AdviceProblem:
+    """Return the problem of the written object that causes a risk."""
     return problem_for_author(origin, OriginSearch())
 
 
 def _with_workarounds(corrected: Corrected, run: SimulatedScript) -> Corrected:
-    """Add the steps that make the change as it is written, unless it has a slip."""
+    """Put first the workarounds, which make a refused change as it is written.
+
+    They are left out if the script has a slip, such as a typo: nobody wants that change as it is.
+    """
     if corrected.is_slip:
         return corrected
-    ways = (replace(each, keeps_purpose=True) for each in _workarounds(run))
-    return replace(corrected, first=(*ways, *corrected.first))
+    workarounds = (replace(fix, keeps_purpose=True) for fix in _workarounds(run))
+    return replace(corrected, first=(*workarounds, *corrected.first))
 
 
 def _workarounds(run: SimulatedScript) -> Iterator[Candidate]:
-    """Yield one fix with the ways that `check` finds for the first refused command's manifests."""
-    end = next((each for each in run.ends if each.request.refused), None)
-    if end is None or not any(r.has_workaround for w in end.request.refused for r in w.refusals):
+    """Yield one fix with the workarounds for the first command that the API server refuses.
+
+    The command's objects are treated as manifests, so that the search of `check` can be used.
+    """
+    # `run.ends` has the result of each command.
+    end = next((end for end in run.ends if end.request.refused), None)
+    if end is None:
         return
-    items = [_manifest(write) for write in end.request.sent if not write.is_deletion]
+    refusals = (refusal for write in end.request.refused for refusal in write.refusals)
+    if not any(refusal.has_workaround for refusal in refusals):
+        return
+
+    items = [_manifest_of(write) for write in end.request.sent if not write.is_deletion]
     text = json.dumps({"apiVersion": "v1", "kind": "List", "items": items}, default=str)
     plane = run.scenario.control_plane
-    is_first = not any(each.changes for each in takewhile(lambda each: each is not end, run.ends))
-    cluster = run.scenario.snapshot if is_first else run.result.snapshot
+    earlier_ends = takewhile(lambda other: other is not end, run.ends)
+    is_first_change = not any(earlier.changes for earlier in earlier_ends)
+    cluster = run.scenario.snapshot if is_first_change else run.result.snapshot
     try:
         plan = plan_apply(ManifestChange(parse_manifests(text), prune=False), cluster, plane.server)
     except KschedxError:  # a value has a wrong type, which has to be corrected first
         return
-    found = refusals_with_fixes(plan, plane)
-    ways = {name: fix for name, refused, fix in found if fix and refused.has_workaround}
-    working = [fix for fix in ways.values() if fix.remedy_kind is not RemedyKind.ROLLBACK]
+
+    fix_by_object = {
+        name: fix
+        for name, refused, fix in refusals_with_fixes(plan, plane)
+        if fix and refused.has_workaround
+    }
+    # A rollback gives up the change, and so is no workaround.
+    working = [fix for fix in fix_by_object.values() if fix.remedy_kind is not RemedyKind.ROLLBACK]
     if working:
-        names = [name for name, fix in ways.items() if fix in working]
-        yield as_one_fix(working, names, is_whole=len(working) == len(ways))
+        names = [name for name, fix in fix_by_object.items() if fix in working]
+        yield as_one_fix(working, names, is_whole=len(working) == len(fix_by_object))
 
 
-def _manifest(write: Write) -> dict[str, Any]:
+def _manifest_of(write: Write) -> dict[str, Any]:
     """Return the object as it is sent, with the namespace that the command gives it."""
-    stated = (write.named and write.named.manifest) or write.after or {}
-    return dict(with_field(stated, ("metadata", "namespace"), write.name.namespace or None))
+    document = (write.named and write.named.manifest) or write.after or {}
+    return dict(with_field(document, ("metadata", "namespace"), write.name.namespace or None))

@@ -1,4 +1,10 @@
-"""SharedProblem: the pods of several workloads that lack the same room, as in the overview."""
+"""Finds one fix for the Pending pods of several workloads that share a cause.
+
+The overview of all Pending pods puts such workloads into one row, and shows one fix for the row.
+`SharedProblem` searches for room for all their pods, with new nodes or by moving running pods.
+`for_all_workloads` tests whether the first workload's fix also helps the others. An overview must
+be fast, so a large cluster gets no simulation.
+"""
 
 from collections.abc import Iterator, Sequence
 from itertools import islice
@@ -33,16 +39,19 @@ from kschedx.replay.simulate.placing import work_to_place
 MAX_PODS_TO_SIMULATE: Final = 10_000
 """With more pods, preparing a simulation alone would double the time of an overview."""
 _MAX_MODELS: Final = 3
+"""The most existing nodes that are tried as the model of the new ones."""
 
 
 class SharedProblem(EditProblem):
-    """The problem of giving all these pods a node."""
+    """The problem of giving a node to all of `pods`, which lack the same room."""
 
     pods: Sequence[Pod]
     cluster: ClusterView
     scheduler: Scheduler
     outcomes: Outcomes | None
+    """The simulator that tells how many pods get a node with some edits; None if there is none."""
     may_move: bool
+    """Whether a fix may move running pods to other nodes."""
 
     @cached_property
     def wording(self) -> Wording:
@@ -50,78 +59,94 @@ class SharedProblem(EditProblem):
 
     def propose(self, review: Review) -> Iterator[Candidate]:
         views = [self.cluster.waiting[pod.key] for pod in self.pods]
-        if growth := next(map(self._tested, self._new_nodes(views)), None):
+        if new_nodes := next(self._candidates_with_new_nodes(views), None):
+            growth = self._with_outcome(new_nodes)
             yield growth
+            # If an existing pool can simply grow, skip the search for moves.
             if growth.complete and self.simulate(growth).remedy_kind is RemedyKind.GROW_POOL:
                 return
         if self.may_move and len(views) <= MAX_WAITING:
             moves = tuple(MoveSearch(views, self.cluster, self.scheduler).harmless.moves)
             if moves:
-                yield self._tested(Candidate(moves))
+                yield self._with_outcome(Candidate(moves))
 
-    def _tested(self, candidate: Candidate) -> Candidate:
-        outcomes = self.outcomes if _is_quick(self.cluster) else None
-        return candidate.with_outcome(
-            outcomes.of_group(candidate.edits, self.pods) if outcomes else None
-        )
+    def _with_outcome(self, candidate: Candidate) -> Candidate:
+        """Return the candidate with its simulated outcome; marked as unsure if there is none."""
+        outcomes = self.outcomes if _can_afford_simulation(self.cluster) else None
+        outcome = outcomes.of_group(candidate.edits, self.pods) if outcomes else None
+        return candidate.with_outcome(outcome)
 
-    def _new_nodes(self, views: Sequence[PodView]) -> Iterator[Candidate]:
-        """Yield the new nodes that may give room to all the pods."""
+    def _candidates_with_new_nodes(self, views: Sequence[PodView]) -> Iterator[Candidate]:
+        """Yield candidates that add enough copies of an existing node for all the pods."""
         cluster = self.cluster
         scheduler = self.scheduler
         pods = self.pods
-        for node in islice(node_copy_edits(views[0], TargetPools(pods[0], cluster)), _MAX_MODELS):
-            if node.needs_new_pool:
+        node_edits = node_copy_edits(views[0], TargetPools(pods[0], cluster))
+        for node_edit in islice(node_edits, _MAX_MODELS):
+            if node_edit.needs_new_pool:
                 continue
-            competitors = find_competitors(node, views, cluster, scheduler)
-            plan = plan_nodes(node, [*views, *competitors], cluster, scheduler)
-            if pods[0].key in plan.placed:
-                found = Candidate(plan.edits, is_estimate=plan.is_estimate)
-                yield found if _is_quick(cluster) else found.with_rows(*_doubts(plan, pods))
+            # Other waiting pods may take room on the new nodes, so they are planned for too.
+            competitors = find_competitors(node_edit, views, cluster, scheduler)
+            plan = plan_nodes(node_edit, [*views, *competitors], cluster, scheduler)
+            if pods[0].key not in plan.placed:
+                continue
+            candidate = Candidate(plan.edits, is_estimate=plan.is_estimate)
+            if not _can_afford_simulation(cluster):
+                candidate = candidate.with_rows(*_doubt_rows(plan, pods))
+            yield candidate
 
 
-def _doubts(plan: NodePlan, pods: Sequence[Pod]) -> Iterator[Row]:
-    """Yield how a number of nodes that has no outcome may differ from what the pods need."""
+def _doubt_rows(plan: NodePlan, pods: Sequence[Pod]) -> Iterator[Row]:
+    """Yield rows on how the planned number of nodes may be off, if no simulation tests it."""
     keys = {pod.key for pod in pods}
     if others := plan.placed - keys:
-        also = format_count(len(others), "other waiting pod")
-        yield Row(Label.UNSURE, f"the number allows for {also} too")
+        other_pods = format_count(len(others), "other waiting pod")
+        yield Row(Label.UNSURE, f"the number allows for {other_pods} too")
     if not keys <= plan.placed:
         yield Row(Label.UNSURE, "such nodes may not suit all of these pods")
 
 
 def for_all_workloads(fix: Fix, pods: Sequence[Pod], outcomes: Outcomes | None) -> Fix | None:
-    """Return the first workload's fix with what it does for all; None if that is not known.
+    """Return the first workload's fix, with rows on what it does for `pods` of all workloads.
 
-    A change of its placement rules is made in each workload.
+    A change of the cluster is made once, and a change of a placement rule in each workload. Return
+    None for any other fix, or if the result cannot be simulated.
     """
-    if outcomes is None or not _is_quick(cluster := outcomes.cluster):
+    if outcomes is None:
         return None
-    changed = [apply_all(fix.edits, pod, cluster)[0] for pod in pods]
-    is_rule = all(isinstance(e, PodEdit) and not isinstance(e, LowerAmount) for e in fix.edits)
-    if is_rule and all(new != old for new, old in zip(changed, pods, strict=True)):
-        again = Outcomes(outcomes.control_plane, cluster.with_objects(changed))
-        outcome = again.of_group((), changed)
-        start = "with the same change in each workload, "
-    elif fix.remedy_kind.side is Side.CLUSTER and changed == pods:
+    cluster = outcomes.cluster
+    if not _can_afford_simulation(cluster):
+        return None
+    edited_pods = [apply_all(fix.edits, pod, cluster)[0] for pod in pods]
+    # A lower request does not carry over, because each workload has its own amounts.
+    only_edits_rules = all(
+        isinstance(edit, PodEdit) and not isinstance(edit, LowerAmount) for edit in fix.edits
+    )
+    if only_edits_rules and all(new != old for new, old in zip(edited_pods, pods, strict=True)):
+        with_edited_pods = Outcomes(outcomes.control_plane, cluster.with_objects(edited_pods))
+        outcome = with_edited_pods.of_group((), edited_pods)
+        prefix = "with the same change in each workload, "
+    elif fix.remedy_kind.side is Side.CLUSTER and edited_pods == pods:
         outcome = outcomes.of_group(fix.edits, pods)
-        start = ""
+        prefix = ""
     else:
         return None
     if outcome is None or outcome.not_checked:
         return None
+
     rows = (
-        result_row(f"{start}{scheduled_pods(outcome)}"),
+        result_row(f"{prefix}{scheduled_pods(outcome)}"),
         *(dip.row for dip in fix.dips),
         *(Row(Label.HARM, text) for text in fix.drawbacks),
         *eviction_rows(outcome, Wording(cluster, "", pods[0])),
     )
     falls_short = outcome.placed < outcome.waiting
-    fix = replace(fix, repetition=None)  # that was for one workload
-    return replace(fix, outcome=None, may_fall_short=falls_short, notes=tuple(dict.fromkeys(rows)))
+    # The fix's outcome and its test of the next rollout were only for the first workload.
+    fix = replace(fix, repetition=None, outcome=None)
+    return replace(fix, may_fall_short=falls_short, notes=tuple(dict.fromkeys(rows)))
 
 
-def _is_quick(cluster: ClusterView) -> bool:
+def _can_afford_simulation(cluster: ClusterView) -> bool:
     """Return whether an overview can afford a simulation for each of its rows."""
     work = work_to_place(len(cluster.waiting), len(cluster.nodes))
     return work <= MAX_EXTRA_WORK and len(cluster.snapshot.all(Pod)) <= MAX_PODS_TO_SIMULATE

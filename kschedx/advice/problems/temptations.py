@@ -1,4 +1,9 @@
-"""What people try when a pod with data stays Pending, and what that would destroy."""
+"""Warnings against what people often try when a pod with data stays Pending.
+
+Deleting the pod's claim or restarting another replica may look like a way out, but can destroy data
+or take the workload down. So the answer has sentences such as "Do not delete claim data-db-0: its
+data would be lost."
+"""
 
 from collections.abc import Iterator, Sequence
 
@@ -13,18 +18,23 @@ from kschedx.model.cluster.views import ClusterView
 
 
 def temptations(pod: Pod, cluster: ClusterView, fixes: Sequence[Fix]) -> Iterator[str]:
-    """Yield sentences of the form "Do not ...", the worst first. None contradicts a fix."""
+    """Yield sentences of the form "Do not ...", the worst first. None contradicts the `fixes`."""
     if pod.key not in cluster.waiting:
         return
-    if last := _last_replica(pod, cluster):
-        yield f"Do not restart or delete pod {last.name}: it is the last running replica."
-    deleting = RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM, RemedyKind.LOSE_DATA
-    if all(fix.is_detail or fix.remedy_kind not in deleting for fix in fixes):
+    if last_replica := _last_replica(pod, cluster):
+        yield f"Do not restart or delete pod {last_replica.name}: it is the last running replica."
+    # A shown fix of these kinds may itself delete a claim.
+    deleting_kinds = RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM, RemedyKind.LOSE_DATA
+    if all(fix.is_detail or fix.remedy_kind not in deleting_kinds for fix in fixes):
         yield from _claim_warnings(pod, cluster)
 
 
 def _last_replica(pod: Pod, cluster: ClusterView) -> Pod | None:
-    """Return the only Ready pod of a controller that stops a pod before it starts the next."""
+    """Return the only Ready pod of the Pending pod's controller, if that workload is stateful.
+
+    Such a controller stops a pod before it starts its replacement. Return None for other workloads,
+    such as Deployments, or unless exactly one pod is Ready.
+    """
     owner = pod.metadata.controller
     kind = workload_kind(owner)
     if owner is None or kind.has_anonymous_pods or kind.one_per_node or kind.runs_to_completion:
@@ -32,18 +42,19 @@ def _last_replica(pod: Pod, cluster: ClusterView) -> Pod | None:
     if not (kind.has_ordinals or any(bound_volumes(pod, cluster.snapshot))):
         return None
     others = pods_in_namespace(cluster.snapshot, pod.namespace)
-    ready = [each for each in others if each.metadata.controller == owner and each.ready]
+    ready = [other for other in others if other.metadata.controller == owner and other.ready]
     return ready[0] if len(ready) == 1 else None
 
 
 def _claim_warnings(pod: Pod, cluster: ClusterView) -> Iterator[str]:
+    """Yield a warning for each claim of the pod that may have data, and is tempting to delete."""
     for key, volume in bound_volumes(pod, cluster.snapshot):
         claim = cluster.snapshot.all(PersistentVolumeClaim)[key]
-        if (volume_node_affinity(volume) or is_own_claim(key, pod)) and not is_unused(
-            claim, pod, cluster
-        ):
-            is_deleted = volume.spec.persistent_volume_reclaim_policy == "Delete"
-            loss = (
-                "its data would be lost" if is_deleted else "the pod would start without its data"
-            )
-            yield f"Do not delete claim {claim.name}: {loss}."
+        # Such a volume ties the pod to some nodes, or a StatefulSet would simply recreate it.
+        is_tempting = volume_node_affinity(volume) or is_own_claim(key, pod)
+        if not is_tempting or is_unused(claim, pod, cluster):
+            continue
+        if volume.spec.persistent_volume_reclaim_policy == "Delete":
+            yield f"Do not delete claim {claim.name}: its data would be lost."
+        else:
+            yield f"Do not delete claim {claim.name}: the pod would start without its data."

@@ -1,4 +1,10 @@
-"""TriedFix: the steps, the price and the words of edits that were simulated with a change."""
+"""Turns edits that have worked in a simulation of a planned change into a fix for the user.
+
+A `Goal` is to remove one risk of the change, such as a stuck rollout or a blocked drain. `Tried` is
+the change, simulated again with some edits. From that, `TriedFix` works out the user's steps, the
+costs and the text. Much depends on where an edit can be made: with a patch before the change, after
+the change, or only in the manifest that the user is about to apply.
+"""
 
 from __future__ import annotations
 
@@ -59,11 +65,12 @@ from kschedx.replay.simulate.controllers.templates import pod_from_template
 from kschedx.replay.simulate.outcome import Outcome
 
 _LONG_SECONDS: Final = 120
-"""A fix states a longer duration of a drain only if it can say where the time comes from."""
+"""A fix states a drain's duration above this only if it can say where the time comes from."""
 _MAX_HARM_ROWS: Final = 2
-_IN_OUTCOME: Final = (RiskCode.LOSS, RiskCode.OUTAGE, RiskCode.PREEMPTION, RiskCode.DATA_LOSS)
-"""The risks that the rows of a stuck rollout or drain have anyway."""
-_RESULTS: Final = {
+"""The most rows on added risks that a fix shows without --details."""
+_RISKS_IN_OUTCOME: Final = (RiskCode.LOSS, RiskCode.OUTAGE, RiskCode.PREEMPTION, RiskCode.DATA_LOSS)
+"""The risks that the rows on the outcome of a stuck rollout or drain report anyway."""
+_RESULT_TEMPLATES: Final = {
     RiskCode.STUCK: "{name} gets its pods",
     RiskCode.LOSS: "{name} ends with {after}",
     RiskCode.OUTAGE: "{name} keeps {lowest}",
@@ -73,7 +80,8 @@ _RESULTS: Final = {
     RiskCode.UNDONE: "nothing takes the replicas of {name} back",
     RiskCode.NO_ROLLOUT: "its next rollout completes",
 }
-_GIVING_NO_ROOM: Final = (
+"""For each kind of risk, the sentence that says that a fix has removed it."""
+_NOT_NEEDED_BY_NEW_PODS: Final = (
     AddDrainOptions,
     BeforeDrain,
     BudgetEdit,
@@ -86,12 +94,12 @@ _MAKE_CHANGE: Final = waiting_step("make the change", "until you have made the c
 
 
 class TriedFix(Record, dict=True):
-    """One trial that has reached its goal."""
+    """A simulation in which some edits have removed the risk, and the fix that it gives."""
 
     tried: Tried
 
     def priced(self, candidate: Candidate) -> Candidate:
-        """Return its candidate with the steps, and with the facts that the rules read."""
+        """Return the candidate for these edits, with its steps and the facts that rules judge."""
         tried = self.tried
         goal = self.tried.goal
         candidate = replace(
@@ -100,115 +108,138 @@ class TriedFix(Record, dict=True):
             gets_change_refused=tried.defeats_change,
             parts=tuple(part._as_part() for part in self._parts),
         )
-        if not goal.drain and as_script_run(goal.run):
-            candidate = replace(candidate, risks_in_trial=tuple(risk.key for risk in tried.risks))
-        if not goal.drain and (self._is_in_manifest or _is_undone_by_change(candidate, goal)):
-            candidate = candidate.for_manifests()
+        if not goal.drain:
+            if as_script_run(goal.run):
+                risk_keys = tuple(risk.key for risk in tried.risks)
+                candidate = replace(candidate, risks_in_trial=risk_keys)
+            if self._is_in_manifest or _is_undone_by_change(candidate, goal):
+                candidate = candidate.for_manifests()  # a patch would be useless, so show a diff
         if goal.drain or goal.rollout:
-            return with_price(candidate, self._words)
-        priced = with_price(replace(candidate, outcome=None), self._words)
+            return with_price(candidate, self._wording)
+
+        # Without an outcome, `with_price` estimates the dip in Ready pods from the strategy.
+        priced = with_price(replace(candidate, outcome=None), self._wording)
         dips = priced.dips
-        if tried.owner in goal.run.world.subjects:  # its rollout may go lower than the strategy
+        if tried.owner in goal.run.world.subjects:
+            # The change rolls the workload out, and the simulation may show a deeper dip.
             lowest = tried.run.result.reader.effect(tried.owner).lowest.min
             dips = tuple(replace(dip, lowest=min(dip.lowest, lowest)) for dip in dips)
-        left = sum(risk.code is goal.risk.code for risk in tried.risks)
-        return replace(priced, outcome=candidate.outcome, dips=dips, still_at_risk=left)
+        still_at_risk = sum(risk.code is goal.risk.code for risk in tried.risks)
+        return replace(priced, outcome=candidate.outcome, dips=dips, still_at_risk=still_at_risk)
 
     @cached_property
     def _parts(self) -> list[TriedFix]:
-        """The same trial for each other workload that it edits."""
+        """The same simulation, as seen by each other workload that gets the same edits."""
         edited = self.tried.goal.edits_of_others(self.tried.trial)
         return [
             TriedFix(other) for other in self.tried.same_cause_results if other.goal.owner in edited
         ]
 
     def _as_part(self) -> Candidate:
+        """Return the candidate for this workload, as one part of a fix for several."""
         return self.priced(Candidate(self._edits).with_outcome(self.tried.outcome))
 
     def repeat(self) -> Repetition | None:
-        """Simulate the next drain or rollout, if the risk is that one gets stuck or does harm."""
+        """Simulate the next drain or rollout after the fix, to see whether the problem returns.
+
+        Return None if the risk is of a kind that a repetition does not test.
+        """
         tried = self.tried
         goal = self.tried.goal
         edits = self._edits
         if tried.drain and goal.blockers:
-            blocked = *goal.blockers.pods.values(), *goal.blockers.stuck.blocked
+            blocked_pods = *goal.blockers.pods.values(), *goal.blockers.stuck.blocked
             store = goal.blockers.stuck.world.store
-            owners = {store.workload_of(each.pod) for each in blocked if each.budgets}
+            owners = {store.workload_of(blocked.pod) for blocked in blocked_pods if blocked.budgets}
             return repeat_drain(tried, set(filter(None, owners)))
         if tried.drain and goal.risk.code is RiskCode.OUTAGE:
             return repeat_drain(tried, [goal.owner])
-        if not (
-            goal.rollout or goal.risk.code is RiskCode.NO_ROLLOUT or HoldPods in map(type, edits)
-        ):
+
+        is_about_rollout = goal.rollout or goal.risk.code is RiskCode.NO_ROLLOUT
+        if not (is_about_rollout or HoldPods in map(type, edits)):
             return None
         plane = goal.run.scenario.control_plane
         before = goal.run.world.initial
-        found = repeat_rollout(edits, goal.owner, plane, before, lambda: tried.run.result)
-        if found is None and tried.next_rollout:
+        repetition = repeat_rollout(edits, goal.owner, plane, before, lambda: tried.run.result)
+        if repetition is None and tried.next_rollout:
             return Repetition(Occasion.ROLLOUT, lasts=False, stop=tried.next_rollout)
-        return found
+        return repetition
 
     def worded(self, candidate: Candidate) -> Fix:
-        """Return it with its action and its result, for all workloads that it edits."""
+        """Return the candidate as a fix with its text, for all workloads that it edits."""
         pairs = zip(self._parts, candidate.parts, strict=True)
-        parts = [part._worded_part(own) for part, own in pairs]
-        return for_all(self._worded_for_one(candidate), parts, self.tried)
+        parts = [part._describe_part(part_candidate) for part, part_candidate in pairs]
+        return for_all(self._describe_for_own_workload(candidate), parts, self.tried)
 
-    def _worded_part(self, candidate: Candidate) -> Fix:
+    def _describe_part(self, candidate: Candidate) -> Fix:
+        """Return the fix for one of the other workloads with the same cause."""
         if self.tried.goal.rollout is not None:
-            return word_candidate(candidate, self._words)
-        fix = word_candidate(replace(candidate, outcome=None, nodes=()), self._words)
+            return word_candidate(candidate, self._wording)
+        fix = word_candidate(replace(candidate, outcome=None, nodes=()), self._wording)
         return replace(fix, steps=(*fix.steps, *_wait_for_rollout(fix, self.tried)))
 
-    def _worded_for_one(self, candidate: Candidate) -> Fix:
+    def _describe_for_own_workload(self, candidate: Candidate) -> Fix:
+        """Return the fix for the goal's own workload, with rows on its result and its harm."""
         tried = self.tried
         goal = self.tried.goal
-        if goal.blockers is not None:
-            fix = _in_working_order(word_candidate(_with_duration(candidate, tried), self._words))
+        if goal.blockers is not None:  # a blocked drain
+            fix = _in_working_order(word_candidate(_with_duration(candidate, tried), self._wording))
             fix = with_node_steps(fix, goal.blockers.stuck)
-            return fix.with_rows(*_added_harm(tried, _IN_OUTCOME))
-        if goal.rollout is not None:
-            candidate = candidate.with_rows(*_added_harm(tried, _IN_OUTCOME, candidate.repetition))
-            if len(self._sets) > 1:
+            return fix.with_rows(*added_harm_rows(tried, _RISKS_IN_OUTCOME))
+
+        if goal.rollout is not None:  # a stuck rollout
+            harm_rows = added_harm_rows(tried, _RISKS_IN_OUTCOME, candidate.repetition)
+            candidate = candidate.with_rows(*harm_rows)
+            if len(self._pod_groups) > 1:
                 item = goal.rollout.worst.item
-                is_all = len(self._sets) == len(item.members)
-                names = f"{item.kind} {item.name}" if is_all else join_names(sorted(self._sets))
+                is_all = len(self._pod_groups) == len(item.members)
+                names = (
+                    f"{item.kind} {item.name}" if is_all else join_names(sorted(self._pod_groups))
+                )
                 candidate = candidate.with_rows(Row(Label.NOTE, f"do this for all pods of {names}"))
             if not candidate.lasts:  # otherwise, the whole next rollout is known to complete
                 candidate = tried.with_next_rollout(candidate)
-            return word_candidate(candidate, self._words)
-        candidate = candidate.with_rows(*_result(tried), *_added_harm(tried))
-        fix = word_candidate(replace(candidate, outcome=None, nodes=()), self._words)
-        made = *fix.steps, *_wait_for_rollout(fix, tried)
-        return replace(fix, outcome=candidate.outcome, nodes=candidate.nodes, steps=made)
+            return word_candidate(candidate, self._wording)
+
+        # Any other risk has its own row on the result. So the outcome is withheld from
+        # `word_candidate`, which would add the usual one.
+        candidate = candidate.with_rows(*result_rows(tried), *added_harm_rows(tried))
+        fix = word_candidate(replace(candidate, outcome=None, nodes=()), self._wording)
+        steps = *fix.steps, *_wait_for_rollout(fix, tried)
+        return replace(fix, outcome=candidate.outcome, nodes=candidate.nodes, steps=steps)
 
     @property
     def _edits(self) -> Edits:
         return self.tried.trial.edits
 
     @property
-    def _item(self) -> Workload | None:
+    def _workload(self) -> Workload | None:
+        """The edited workload as the user's change leaves it; None if there is none."""
         goal = self.tried.goal
         return goal.rollout.worst.item if goal.rollout else goal.item(self.tried.owner)
 
     @cached_property
-    def _sets(self) -> Mapping[str, Pod]:
-        """A pod of each set of an operator's pods that the edits change."""
+    def _pod_groups(self) -> Mapping[str, Pod]:
+        """For a workload of an operator, one pod of each group of its pods that the edits change.
+
+        The keys name the groups' controllers. The mapping is empty for other workloads.
+        """
         stuck = self.tried.goal.rollout
-        return _changed_sets(stuck, self._edits) if stuck else {}
+        return _edited_pod_groups(stuck, self._edits) if stuck else {}
 
     @cached_property
     def _pod(self) -> Pod:
+        """The pod from which the steps and the description of the edits are derived."""
         goal = self.tried.goal
         if goal.blockers is not None:
             return goal.blockers.stuck.blocked[0].pod.pod
         if (stuck := goal.rollout) is None:
             return goal.pod(self.tried.owner)
-        return next(iter(self._sets.values()), None) or _pod_for(stuck, self._edits)
+        return next(iter(self._pod_groups.values()), None) or _pod_for_steps(stuck, self._edits)
 
     @property
-    def _corrects(self) -> bool:
-        """Whether the edits correct what the change writes."""
+    def _corrects_change(self) -> bool:
+        """Whether the edits correct what the user's change writes into the pod template."""
         goal = self.tried.goal
         if goal.rollout and goal.rollout.changes_workload and goal.without_edits.refusals:
             return isinstance(self._edits[0], PodEdit)
@@ -217,35 +248,41 @@ class TriedFix(Record, dict=True):
         # If the stored template has nothing to edit, the edits are of what the change adds.
         stored = goal.stored(self.tried.owner)
         edits_template = any(isinstance(edit, PodEdit) for edit in self._edits)
-        return edits_template and stored is not None and _is_unchanged(stored, self._edits)
+        return edits_template and stored is not None and _is_unchanged_by_edits(stored, self._edits)
 
     @cached_property
     def _is_in_manifest(self) -> bool:
+        """Whether the edits can only be made in the manifest that the user is about to apply."""
         goal = self.tried.goal
-        if self._item is None or self.tried.owner not in goal.run.world.subjects:
+        if self._workload is None or self.tried.owner not in goal.run.world.subjects:
             return False
-        corrects = self._corrects or _edits_new_rule(self._edits, self._pod, goal.cluster)
-        return _is_only_in_change(self._edits, self._item, goal.cluster, corrects=corrects)
+        corrects = self._corrects_change or _edits_new_rule(self._edits, self._pod, goal.cluster)
+        return _is_only_in_change(self._edits, self._workload, goal.cluster, corrects=corrects)
 
     @cached_property
     def _cluster(self) -> ClusterView:
-        """The cluster for the steps, with the objects of the change that they edit."""
+        """The cluster from which the steps are derived.
+
+        That is the cluster before the change, but with the change's version of the edited objects.
+        """
         goal = self.tried.goal
-        item = self._item
+        item = self._workload
         cluster = goal.cluster
         if cron_job := goal.cron_job(self.tried.owner):
             cluster = cluster.with_objects([cron_job])
         elif item and self._is_in_manifest:
             cluster = cluster.with_objects([item])
             owner = template_owner(self._pod, cluster.snapshot)
-            if owner is not None and owner.kind != item.kind:  # its operator passes the template on
+            if owner is not None and owner.kind != item.kind:
+                # An operator passes the template on to the workload that owns the pod.
                 template = replace(owner.template, spec=self._pod.spec)
                 cluster = cluster.with_objects([owner.with_template(template)])
-        is_later = any(map(goal.must_follow, self._edits))
-        return cluster.with_objects(goal.written_limits) if is_later else cluster
+        edits_written_limit = any(map(goal.must_follow, self._edits))
+        return cluster.with_objects(goal.written_limits) if edits_written_limit else cluster
 
     @cached_property
-    def _words(self) -> Wording:
+    def _wording(self) -> Wording:
+        """The context in which the fix is described. With the namespace "", names are in full."""
         tried = self.tried
         goal = self.tried.goal
         if goal.drain is not None:
@@ -258,42 +295,49 @@ class TriedFix(Record, dict=True):
             self._cluster,
             new=True,
             baseline=goal.without_edits.outcome,
-            several_sets=len(self._sets) > 1,
-            planned=self._corrects and bool(stuck.worst.item.named_pods) and stuck.changes_workload,
+            several_sets=len(self._pod_groups) > 1,
+            planned=self._corrects_change
+            and bool(stuck.worst.item.named_pods)
+            and stuck.changes_workload,
         )
 
     def _steps(self) -> tuple[Step, ...]:
-        """Return the steps before the change, and then those that must follow it."""
-        later = list(filter(self.tried.goal.must_follow, self._edits))
-        made = steps_for_edits(
-            [edit for edit in self._edits if edit not in later], self._pod, self._cluster
-        )
-        model = self.tried.trial.model
+        """Return the steps before the change, and then those that must follow it.
+
+        An edit must follow if the change writes its object, such as a ResourceQuota.
+        """
+        later_edits = list(filter(self.tried.goal.must_follow, self._edits))
+        earlier_edits = [edit for edit in self._edits if edit not in later_edits]
+        steps = steps_for_edits(earlier_edits, self._pod, self._cluster)
+        model = self.tried.trial.model  # the remedy's own candidate, if it proposed one
         if model and model.steps and model.edits == self._edits and not self._is_in_manifest:
-            made = model.steps  # they have what to check first
+            steps = model.steps  # these also say what to check first
         if any(isinstance(edit, ProvideKeys) and edit.command for edit in self._edits):
-            made = (FILL_IN_VALUES, *made)
-        later_steps = steps_for_edits(later, self._pod, self._cluster)
+            steps = (FILL_IN_VALUES, *steps)
+        later_steps = steps_for_edits(later_edits, self._pod, self._cluster)
         if all(_is_in_applied_manifest(step, self.tried.goal) for step in later_steps):
-            return *made, *(replace(step, command="") for step in later_steps)
-        return *made, _MAKE_CHANGE, *later_steps
+            # The user edits those manifests, instead of patching the objects afterwards.
+            return *steps, *(replace(step, command="") for step in later_steps)
+        return *steps, _MAKE_CHANGE, *later_steps
 
     def _steps_before_drain(self) -> tuple[Step, ...]:
+        """Return the steps of a fix for a drain. None waits for a rollout that never ends."""
         tried = self.tried
         cluster = self.tried.goal.cluster
         assert tried.drain is not None
-        made = tried.trial.steps or steps_for_edits(self._edits, self._pod, cluster)
-        return tuple(
-            # The budget still makes the drain wait for the pods that do get Ready.
-            replace(edit, waits=False).linked_step(self._pod, cluster)
-            if isinstance(edit, BeforeDrain) and edit.owner in tried.drain.unfinished
-            else step
-            for edit, step in zip(self._edits, made, strict=False)
-        )
+        usual_steps = tried.trial.steps or steps_for_edits(self._edits, self._pod, cluster)
+        steps = []
+        for edit, step in zip(self._edits, usual_steps, strict=False):
+            if isinstance(edit, BeforeDrain) and edit.owner in tried.drain.unfinished:
+                # The budget still makes the drain wait for the pods that do get Ready.
+                steps.append(replace(edit, waits=False).linked_step(self._pod, cluster))
+            else:
+                steps.append(step)
+        return tuple(steps)
 
 
 def _with_duration(candidate: Candidate, tried: Tried) -> Candidate:
-    """Give the outcome of a drain its duration only if it is known where that comes from."""
+    """Return the candidate with the outcome of its drain, but without a doubtful duration."""
     drain = tried.drain
     outcome = tried.outcome
     run = tried.drain_run
@@ -301,60 +345,63 @@ def _with_duration(candidate: Candidate, tried: Tried) -> Candidate:
     assert drain is not None
     without_time = replace(outcome, drain=replace(run.end_state, seconds=None))
     if drain.maintenance.timing != tried.goal.blockers.stuck.maintenance.timing:
+        # The fix was simulated with other times than the blocked drain.
         assumed = "pods stop well within their grace periods", *outcome.assumptions
         outcome = replace(without_time, assumptions=assumed)
     elif run.seconds > _LONG_SECONDS:
-        slow = list(long_grace_period(drain, run, run.seconds // 2))
-        candidate = candidate.with_rows(*slow)
-        outcome = outcome if slow else without_time
+        explanation = list(long_grace_period(drain, run, run.seconds // 2))
+        candidate = candidate.with_rows(*explanation)
+        outcome = outcome if explanation else without_time
     return replace(candidate, outcome=outcome)
 
 
 def _drain_baseline(tried: Tried) -> Outcome:
-    """Return the drain without the fix. Data that the user's own flag gives up is lost anyway."""
+    """Return the outcome of the drain without the fix, against which its harm is measured.
+
+    If the user has given --delete-emptydir-data, the loss of that data is not blamed on the fix.
+    """
     assert tried.goal.blockers is not None
     baseline = tried.goal.without_edits.outcome
     plan = tried.goal.blockers.stuck.maintenance
-    is_typed = plan.replacement is None  # an upgrade only implies its flags
-    if baseline.drain and is_typed and plan.options.delete_emptydir_data:
+    has_users_flags = plan.replacement is None  # an upgrade of nodes only implies its flags
+    if baseline.drain and has_users_flags and plan.options.delete_emptydir_data:
         lost = tried.drain_run.end_state.lost_data
         return replace(baseline, drain=replace(baseline.drain, lost_data=lost))
     return baseline
 
 
 def _wait_for_rollout(fix: Fix, tried: Tried) -> Iterator[Step]:
-    """Yield the command that waits for the rollout which must end before the change begins."""
-    item = tried.goal.item(tried.owner)
+    """Yield a step that waits for the fix's own rollout, which must end before the change."""
+    workload = tried.goal.item(tried.owner)
+    # `preparation` simulates that rollout. A `BeforeDrain` edit has its own wait.
     if tried.preparation is None or any(isinstance(edit, BeforeDrain) for edit in fix.edits):
         return
-    if (
-        item
-        and item.replaces_pods
-        and all(step.command and not step.owner for step in fix.steps)
-        and not is_custom_workload(item.kind)
-    ):
-        command = kubectl(
-            "rollout", "status", f"{item.kind.lower()}/{item.name}", "-n", item.namespace
-        )
+    if not (workload and workload.replaces_pods):
+        return
+    has_only_direct_commands = all(step.command and not step.owner for step in fix.steps)
+    if has_only_direct_commands and not is_custom_workload(workload.kind):
+        target = f"{workload.kind.lower()}/{workload.name}"
+        command = kubectl("rollout", "status", target, "-n", workload.namespace)
         yield Step("wait", "wait for the rollout", command=command)
 
 
 def _is_undone_by_change(fix: Candidate, goal: Goal) -> bool:
-    """Return whether the change writes a field that the fix would patch before it."""
-    if not (script := as_script_run(goal.run)):
+    """Return whether the change would overwrite a field that the fix patches before it."""
+    script = as_script_run(goal.run)
+    if not script:
         return False
     writes = [write for end in script.ends for write in end.request.sent]
-    return any(
-        _writes_field(write, step.patch)
-        for step in takewhile(lambda step: step is not _MAKE_CHANGE, fix.steps)
-        for write in writes
-        if step.target
-        and write.name.parts == (step.target.kind, step.target.namespace, step.target.name)
-    )
+    for step in takewhile(lambda step: step is not _MAKE_CHANGE, fix.steps):
+        if step.target is None:
+            continue
+        target = step.target.kind, step.target.namespace, step.target.name
+        if any(write.name.parts == target and _writes_field(write, step.patch) for write in writes):
+            return True
+    return False
 
 
 def _is_in_applied_manifest(step: Step, goal: Goal) -> bool:
-    """Return whether the script applies a manifest of the step's object, to be edited."""
+    """Return whether the user's script applies a manifest of the object that the step changes."""
     target = step.target
     if target is None or goal.script is None:
         return False
@@ -364,6 +411,7 @@ def _is_in_applied_manifest(step: Step, goal: Goal) -> bool:
 
 
 def _writes_field(write: Write, patch: Sequence[Operation]) -> bool:
+    """Return whether a write of the script states or changes a field that `patch` changes."""
     manifest = write.named and write.named.manifest
     return any(
         value_in(manifest, field) is not ABSENT
@@ -373,17 +421,21 @@ def _writes_field(write: Write, patch: Sequence[Operation]) -> bool:
 
 
 def _edits_new_rule(edits: Edits, pod: Pod, cluster: ClusterView) -> bool:
-    """Return whether the edits concern a rule of a new pod that the stored template lacks."""
+    """Return whether the edits touch a part of a new pod that the cluster's template lacks."""
     differences = TemplateDifferences.of(pod, cluster.snapshot)
-    edited = (edit.apply_to_pod(pod) for edit in edits if isinstance(edit, PodEdit))
-    return any(differences.touched_by(pod, each) for each in edited)
+    edited_pods = (edit.apply_to_pod(pod) for edit in edits if isinstance(edit, PodEdit))
+    return any(differences.touched_by(pod, edited_pod) for edited_pod in edited_pods)
 
 
 def _is_only_in_change(
     edits: Edits, item: Workload, cluster: ClusterView, *, corrects: bool
 ) -> bool:
-    """Return whether the edits correct a spec that the cluster lacks, so nothing can patch it."""
-    if _is_unchanged(item, edits):
+    """Return whether the edits change a spec that only the user's change has, not the cluster.
+
+    Nothing can then be patched. `item` is the workload as the change leaves it, and `corrects` says
+    whether the edits concern what the change writes into its template.
+    """
+    if _is_unchanged_by_edits(item, edits):
         return False
     stored = cluster.snapshot.get(type(item), key_of(item))
     if stored is None:
@@ -394,112 +446,138 @@ def _is_only_in_change(
 
 
 def _in_working_order(fix: Fix) -> Fix:
-    """Put first what a person changes, then moves, and then all else that new pods need.
+    """Sort the steps of a fix for a drain, so that new pods have room before a command waits.
 
-    A command that waits for those pods would otherwise wait forever.
+    New nodes and changes by hand come first, then moves of pods, and then all else that the new
+    pods need. A command that waits for those pods would otherwise wait forever.
     """
+    needed_codes: set[str] = set()
+    if any(isinstance(edit, BeforeDrain | AddInstance) for edit in fix.edits):  # these wait
+        pairs = zip(fix.edits, fix.steps, strict=False)
+        needed_codes = {
+            step.code for edit, step in pairs if not isinstance(edit, _NOT_NEEDED_BY_NEW_PODS)
+        }
 
     def rank(step: Step) -> tuple[bool, bool, bool]:
-        can_wait = step.code != AddNode.code and bool(step.command or not step.target)
-        is_needed = step.code in needed
-        return can_wait, step.code != MovePod.code, not is_needed
+        is_by_hand = step.target is not None and not step.command
+        comes_first = step.code == AddNode.code or is_by_hand
+        return not comes_first, step.code != MovePod.code, step.code not in needed_codes
 
-    waits = any(isinstance(edit, BeforeDrain | AddInstance) for edit in fix.edits)
-    pairs = zip(fix.edits, fix.steps, strict=False)
-    needed = {step.code for edit, step in pairs if waits and not isinstance(edit, _GIVING_NO_ROOM)}
     return replace(fix, steps=tuple(sorted(fix.steps, key=rank)))
 
 
-def _result(tried: Tried) -> Iterator[Row]:
+def result_rows(tried: Tried) -> Iterator[Row]:
+    """Yield the rows that say that the risk is gone, and what becomes of the other workloads."""
     goal = tried.goal
-    effect = tried.run.result.reader.effect(tried.goal.owner)
-    after, lowest = (format_count(each.min, "Ready pod") for each in (effect.after, effect.lowest))
-    lets_scale = isinstance(tried.trial.edits[0], SetScalerLimits)  # the pods still go
-    result = _RESULTS[RiskCode.UNDONE if lets_scale else goal.risk.code]
-    if goal.cron_job(goal.owner):
-        result = "the next Job of {name} starts"
-    text = result.format(
-        name=goal.risk.workload if goal.cron_job(goal.owner) else effect_workload_name(effect),
-        after=after,
-        lowest=lowest,
-    )
-    others = {
+    text = _describe_result(tried)
+    keys_of_others = {
         risk.key
         for risk in goal.known
         if risk.code is goal.risk.code and risk.workload != goal.risk.workload and risk.workload
     }
-    if helped := len(others - {risk.key for risk in tried.risks}):
-        text += (
-            f", and {format_count(helped, 'more workload')} {inflect(helped, 'is', 'are')} helped"
-        )
-        if goal.risk.code is RiskCode.NO_RESTART and helped == len(others):
-            text = f"{both_or_all(helped + 1)} workloads could get new pods"
+    helped = len(keys_of_others - {risk.key for risk in tried.risks})
+    not_helped = len(keys_of_others) - helped
+    if helped and not not_helped and goal.risk.code is RiskCode.NO_RESTART:
+        text = f"{both_or_all(helped + 1)} workloads could get new pods"
+    elif helped:
+        verb = inflect(helped, "is", "are")
+        text += f", and {format_count(helped, 'more workload')} {verb} helped"
     yield result_row(text)
     if placed := tried.outcome.others_placed:
         yield Row(Label.RESULT, f"also schedules {join_few_names(placed)}", is_replayed=True)
-    if left := len(others) - helped:
+    if not_helped:
         yield Row(
             Label.NOTE,
-            f"{format_count(left, 'other workload')} still "
-            f"{inflect(left, 'has', 'have')} that risk",
+            f"{format_count(not_helped, 'other workload')} still "
+            f"{inflect(not_helped, 'has', 'have')} that risk",
         )
 
 
-def _added_harm(
-    tried: Tried, said: Sequence[RiskCode] = (), repeated: Repetition | None = None
+def _describe_result(tried: Tried) -> str:
+    """Return what the fix does for the workload at risk, such as "web keeps 2 Ready pods"."""
+    goal = tried.goal
+    effect = tried.run.result.reader.effect(goal.owner)
+    # New limits only stop the autoscaler from undoing the user's scaling. They save no pod.
+    changes_scaler = isinstance(tried.trial.edits[0], SetScalerLimits)
+    template = _RESULT_TEMPLATES[RiskCode.UNDONE if changes_scaler else goal.risk.code]
+    if goal.cron_job(goal.owner):
+        return f"the next Job of {goal.risk.workload} starts"
+    return template.format(
+        name=effect_workload_name(effect),
+        after=format_count(effect.after.min, "Ready pod"),
+        lowest=format_count(effect.lowest.min, "Ready pod"),
+    )
+
+
+def added_harm_rows(
+    tried: Tried, reported: Sequence[RiskCode] = (), repetition: Repetition | None = None
 ) -> Iterator[Row]:
-    """Yield the risks that the change has only with the fix."""
+    """Yield rows on the risks that the change has only with the fix.
+
+    Risks are left out if other rows show them: those with a code in `reported`, and a stuck next
+    rollout that `repetition` has found.
+    """
     known = {risk.key for risk in (*tried.goal.known, *tried.goal.without_edits.risks)}
-    added = [risk for risk in tried.risks if risk.key not in known and risk.code not in said]
-    if repeated and repeated.stop:  # the Lasts row says it
-        own = RiskCode.NO_ROLLOUT, tried.outcome.workload
-        added = [risk for risk in added if (risk.code, risk.workload) != own]
-    for risk in [each for each in added if _is_rest_of_loss(each, tried.goal)]:
+    added = [risk for risk in tried.risks if risk.key not in known and risk.code not in reported]
+    if repetition and repetition.stop:
+        next_rollout_risk = RiskCode.NO_ROLLOUT, tried.outcome.workload
+        added = [risk for risk in added if (risk.code, risk.workload) != next_rollout_risk]
+
+    milder_losses = [risk for risk in added if _is_remainder_of_loss(risk, tried.goal)]
+    for risk in milder_losses:
         added.remove(risk)
         if risk.workload == tried.goal.risk.workload:
             yield Row(Label.NOTE, f"it is still {risk.note}")
+
     clauses = [f"the rollout of {owner} would get stuck" for owner in tried.unfinished]
     clauses += dict.fromkeys(map(shared_clause, grouped_risks(added)))
-    if rest := clauses[_MAX_HARM_ROWS:]:
-        clauses[_MAX_HARM_ROWS - 1] += f", and it adds {format_count(len(rest), 'more risk')}"
-    for place, clause in enumerate(clauses):
-        yield Row(Label.HARM, clause, is_detail=place >= _MAX_HARM_ROWS, is_replayed=True)
+    hidden_count = len(clauses) - _MAX_HARM_ROWS
+    if hidden_count > 0:
+        clauses[_MAX_HARM_ROWS - 1] += f", and it adds {format_count(hidden_count, 'more risk')}"
+    for index, clause in enumerate(clauses):
+        yield Row(Label.HARM, clause, is_detail=index >= _MAX_HARM_ROWS, is_replayed=True)
 
 
-def _is_rest_of_loss(risk: Risk, goal: Goal) -> bool:
-    """Return whether an outage is no deeper than the loss that the fix has turned into it."""
+def _is_remainder_of_loss(risk: Risk, goal: Goal) -> bool:
+    """Return whether a risk is a temporary outage that remains of a lasting loss of pods.
+
+    The workload loses pods without the fix. If the outage is no deeper, the fix adds no harm.
+    """
     if risk.code is not RiskCode.OUTAGE or risk.effect is None:
         return False
-    losses = (each.effect for each in goal.known if each.key == (RiskCode.LOSS, risk.workload))
-    return any(each and each.lowest.min <= risk.effect.lowest.min for each in losses)
+    losses = (known.effect for known in goal.known if known.key == (RiskCode.LOSS, risk.workload))
+    return any(loss and loss.lowest.min <= risk.effect.lowest.min for loss in losses)
 
 
-def _pod_for(stuck: StuckRollout, edits: Edits) -> Pod:
-    """Return its pod, or one of the stuck pod's template if only that has the edited field."""
+def _pod_for_steps(stuck: StuckRollout, edits: Edits) -> Pod:
+    """Return the pod of a stuck rollout from which the steps of the edits are derived.
+
+    That is `stuck.pod`, unless only a new pod from the template has the fields that are edited.
+    """
     item = stuck.worst.rollout.steps[-1]
     live = stuck.worst.stuck_pod
-    if live is None or _changes(edits, stuck.pod):
+    if live is None or _edits_change_pod(edits, stuck.pod):
         return stuck.pod
     new_pod = pod_from_template(
         item.for_pod(live.pod).template, item, item.name, live.pod.labels, ""
     )
-    return new_pod if _changes(edits, new_pod) else stuck.pod
+    return new_pod if _edits_change_pod(edits, new_pod) else stuck.pod
 
 
-def _changed_sets(stuck: StuckRollout, edits: Edits) -> dict[str, Pod]:
-    """Return a pod of each of an operator's sets that the edits change, by its controller."""
+def _edited_pod_groups(stuck: StuckRollout, edits: Edits) -> dict[str, Pod]:
+    """Return one pod of each group of an operator's pods that the edits change, by controller."""
     item = stuck.worst.rollout.steps[-1]
-    sets = dict[str, Pod]()
+    pod_by_controller = dict[str, Pod]()
     for named in item.named_pods:
         pod = pod_from_template(named.template, item, item.name, {}, "")
-        if named.selected and _changes(edits, pod):
-            sets.setdefault(named.controller.name, pod)
-    return sets
+        if named.selected and _edits_change_pod(edits, pod):
+            pod_by_controller.setdefault(named.controller.name, pod)
+    return pod_by_controller
 
 
-def _changes(edits: Edits, pod: Pod) -> bool:
+def _edits_change_pod(edits: Edits, pod: Pod) -> bool:
     return any(edit.apply_to_pod(pod) != pod for edit in edits if isinstance(edit, PodEdit))
 
 
-def _is_unchanged(item: Workload, edits: Edits) -> bool:
+def _is_unchanged_by_edits(item: Workload, edits: Edits) -> bool:
     return bool(apply_to_workload(edits, cast("Any", item)) == item)

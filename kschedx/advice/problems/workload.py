@@ -1,4 +1,10 @@
-"""WorkloadProblem: a workload that is refused, suspended, or stuck on pods that are not Ready."""
+"""Finds the fixes for a workload that is in trouble although it has no Pending pod to explain.
+
+`kschedx why` may find that the API server refuses the workload's pods, that it is suspended, that
+it selects no node, or that its pods are not Ready. The diagnosis has manual steps for each case.
+This module replaces them with simulated fixes where it can, such as a higher quota or a rollback.
+`advise` (`advice/pipeline.py`) calls the methods; a candidate is a possible fix.
+"""
 
 from collections.abc import Callable, Sequence
 
@@ -41,35 +47,40 @@ from kschedx.replay.simulate.control_plane import ControlPlane
 
 
 class WorkloadProblem(AdviceProblem):
-    """The problem of `why` for a workload itself."""
+    """A workload that `kschedx why` has diagnosed as a whole, and not through one of its pods."""
 
     found: Investigation
+    """The workload's diagnosis, with the evidence for it."""
     make_plane: Callable[[], ControlPlane]
+    """Creates the model of the scheduler and controllers. Only a simulation calls it."""
 
     @cached_property
     def facts(self) -> ProblemFacts:
         evidence = self.found.evidence
         is_refused = isinstance(self.found.diagnosis, Refused)
         subject = subject_of(evidence)
+        exceeds_quota = bool(subject.pods) and any(
+            isinstance(refusal, QuotaRefusal) for refusal in subject.state.not_created
+        )
         return ProblemFacts(
             cluster=evidence.cluster,
             pod=evidence.pod,
             workload=subject.item if isinstance(subject.item, Workload) else None,
             culprit=self.found.culprit,
-            can_be_repeated=is_refused
-            and is_in_rollout(subject_of(evidence).item, evidence.snapshot),
+            can_be_repeated=is_refused and is_in_rollout(subject.item, evidence.snapshot),
             waits_for_old_pods=is_refused,
-            exceeds_quota=bool(subject.pods)
-            and any(isinstance(each, QuotaRefusal) for each in subject.state.not_created),
+            exceeds_quota=exceeds_quota,
         )
 
     def propose(self, review: Review) -> list[Candidate]:
         snapshot = self.found.evidence.snapshot
         manual = list(map(Candidate.of_manual_step, Proposals(self.found).manual_steps))
-        found = self._tested(manual, review)
-        if snapshot.unknown and found != manual:  # any of them could be defeated
+        candidates = self._best_candidates(manual, review)
+        if snapshot.unknown and candidates != manual:
+            # Fields that the snapshot lacks could defeat any simulated fix. So offer only the
+            # manual steps, and ask the user to save the complete objects.
             return [*manual, Candidate.of_manual_step(save_step(snapshot))]
-        return found
+        return candidates
 
     def repeat(self, candidate: Candidate) -> Repetition | None:
         if candidate.context is None:
@@ -78,9 +89,9 @@ class WorkloadProblem(AdviceProblem):
         return outcomes.repeat(candidate.edits, candidate.context.pod)
 
     def word(self, candidate: Candidate) -> Fix:
-        return (
-            word_candidate(candidate, candidate.context) if candidate.context else Fix.of(candidate)
-        )
+        if candidate.context:
+            return word_candidate(candidate, candidate.context)
+        return Fix.of(candidate)
 
     @cached_property
     def _plane(self) -> ControlPlane:
@@ -88,32 +99,42 @@ class WorkloadProblem(AdviceProblem):
         plane.known_cluster = self.found.evidence.cluster
         return plane
 
-    def _tested(self, manual: list[Candidate], review: Review) -> list[Candidate]:
+    def _best_candidates(self, manual: list[Candidate], review: Review) -> list[Candidate]:
+        """Return the best candidates for the diagnosis: simulated ones, or else `manual`."""
         evidence = self.found.evidence
         diagnosis = self.found.diagnosis
-        item = _with_next_run(subject_of(evidence).item, evidence.snapshot)
+        workload = _job_if_cron_job(subject_of(evidence).item, evidence.snapshot)
         if isinstance(diagnosis, PodsNotReady):
-            found = list(map(self._with_patch, manual))
+            candidates = list(map(self._with_patch, manual))
             may_roll_back = diagnosis.in_rollout and diagnosis.is_finding(evidence)
-        elif isinstance(diagnosis, Refused | Suspended) and isinstance(item, Workload):
+        elif isinstance(diagnosis, Refused | Suspended) and isinstance(workload, Workload):
             from kschedx.advice.remedies.refusal_search import RefusalSolver
 
-            solver = RefusalSolver(item, evidence.snapshot, self._plane)
+            solver = RefusalSolver(workload, evidence.snapshot, self._plane)
             solved = solver.solve(review, self.found)
-            words = solver.wording(new=False)
-            found = [price_for_own_pod(each, words) for each in solved]
+            wording = solver.wording(new=False)
+            candidates = [price_for_own_pod(fix, wording) for fix in solved]
             may_roll_back = isinstance(diagnosis, Refused)
         elif isinstance(diagnosis, SelectsNoNode):
-            found = manual
+            candidates = manual
             may_roll_back = True
         else:
             return manual
-        if may_roll_back and isinstance(item, Rollable) and (undo := self._rollback(item, manual)):
-            return [*(each for each in found if UndoRollout not in map(type, each.all_edits)), undo]
-        return found
+
+        if not (may_roll_back and isinstance(workload, Rollable)):
+            return candidates
+        rollback = self._rollback(workload, manual)
+        if rollback is None:
+            return candidates
+        # The examined rollback replaces any that the diagnosis has suggested.
+        others = [fix for fix in candidates if UndoRollout not in map(type, fix.all_edits)]
+        return [*others, rollback]
 
     def _with_patch(self, candidate: Candidate) -> Candidate:
-        """Give a corrected value or a strategy its command, which is made for one of the pods."""
+        """Add a patch command to a manual step that corrects a value or changes the strategy.
+
+        The command is derived from a pod that is not Ready. Other candidates stay as they are.
+        """
         evidence = self.found.evidence
         step = candidate.manual_step
         pod = next(iter(unready(subject_of(evidence).pods)), None)
@@ -121,35 +142,43 @@ class WorkloadProblem(AdviceProblem):
             return price_for_own_pod(candidate, wording_for(pod, evidence.cluster))
         return candidate
 
-    def _rollback(self, item: Rollable, manual: Sequence[Candidate]) -> Candidate | None:
-        """Return the rollback of a stuck rollout, if the old pods are accepted and it completes."""
+    def _rollback(self, workload: Rollable, manual: Sequence[Candidate]) -> Candidate | None:
+        """Return the rollback of a rollout that is under way; None if there is none that helps.
+
+        The API server must accept the old pods, and the simulated rollback must complete.
+        """
         from kschedx.advice.remedies.roll_back import rollback_fix
         from kschedx.replay.simulate.controllers.templates import pod_from_template
 
         cluster = self.found.evidence.cluster
         pods = subject_of(self.found.evidence).pods
-        undo = UndoRollout.of(item, cluster.snapshot)
-        previous = previous_revision(item, cluster.snapshot)
+        undo = UndoRollout.of(workload, cluster.snapshot)
+        previous = previous_revision(workload, cluster.snapshot)
         # A rollout may have stopped all old pods before its first new one was refused.
-        is_under_way = not pods or outdated(item, pods, cluster.snapshot)
+        is_under_way = not pods or outdated(workload, pods, cluster.snapshot)
         if undo is None or previous is None or not is_under_way:
             return None
         admission = Admission(cluster.snapshot, self._plane.server)
-        old = next_pod_of(item, admission, undo.template)
-        recorded = list(self._plane.refusals.of_pod(old, previous, Owner.of(item), admission))
-        if any(refusal.is_certain for refusal in recorded):
+        old_pod = next_pod_of(workload, admission, undo.template)
+        refusals = list(
+            self._plane.refusals.of_pod(old_pod, previous, Owner.of(workload), admission)
+        )
+        if any(refusal.is_certain for refusal in refusals):
             return None
-        # A record may be uncertain, and the revisions may differ only in what is not simulated.
-        if recorded or undo.template == item.template:
-            is_cause = any(each.repairs_cause for each in manual if undo in each.all_edits)
+        # A simulation would prove nothing if a refusal that the cluster has reported may apply to
+        # the old pods too, or if the revisions differ only in fields that are not simulated.
+        if refusals or undo.template == workload.template:
+            is_cause = any(
+                candidate.repairs_cause for candidate in manual if undo in candidate.all_edits
+            )
             return Candidate.of_manual_step(undo.as_manual_step(is_cause=is_cause))
-        new = pod_from_template(item.template, item, item.name, {}, "")
-        pod = next(iter(unready(pods)), new)
-        fix = rollback_fix(undo, pod, item, Outcomes(self._plane, cluster))
+        new_pod = pod_from_template(workload.template, workload, workload.name, {}, "")
+        pod = next(iter(unready(pods)), new_pod)
+        fix = rollback_fix(undo, pod, workload, Outcomes(self._plane, cluster))
         return fix and price_for_own_pod(fix, wording_for(pod, cluster))
 
 
-def _with_next_run(item: Object, snapshot: Snapshot) -> Object:
+def _job_if_cron_job(item: Object, snapshot: Snapshot) -> Object:
     """Return the object, or for a CronJob the Job that runs now or next."""
     if not isinstance(item, CronJob):
         return item

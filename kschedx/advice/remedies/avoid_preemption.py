@@ -1,4 +1,10 @@
-"""Keep the new pods of a change from preempting others: make them smaller, or make room."""
+"""Proposes fixes for a planned change whose new pods would preempt another workload's pods.
+
+The preempting workload may request less or get a PriorityClass that never preempts. The cluster may
+get more room, or the victim a higher priority. This is a remedy: it only yields proposals. The
+`Goal` is to remove the risk for the victim, and the caller simulates the change again with each
+proposal.
+"""
 
 from collections.abc import Iterator
 from itertools import islice
@@ -28,8 +34,11 @@ from kschedx.model.cluster.ownership import Owner, pods_of
 from kschedx.model.cluster.round_amounts import smallest_amount
 from kschedx.model.cluster.views import ClusterView
 
-_SMALLEST_SHARE: Final = 16
-"""A new workload's request is first tried at this fraction. The search then raises it again."""
+_FIRST_CUT_DIVISOR: Final = 16
+"""A new workload's request is first divided by this number.
+
+If that works, the search raises the request again as far as it can.
+"""
 
 
 class NeverPreempt(RaisePriority):
@@ -63,37 +72,55 @@ class NeverPreempt(RaisePriority):
 
 
 def for_preemption(goal: Goal) -> Iterator[Proposal]:
-    """Yield smaller requests or no preemption for the newcomer, and a priority for the victim."""
+    """Yield proposals against the first preemption of the goal's workload, if there is one."""
     world = goal.run.world
-    for live in preemptors_of(goal.owner, world)[:1]:
-        newcomer = world.store.workload_of(live)
-        priority = live.view.priority
-        if newcomer in world.subjects and (item := goal.item(newcomer)) is not None:
-            if newcomer == goal.owner and isinstance(item, Rollable):  # it evicts its old pods
-                yield from ((each,) for each in islice(strategies_without_surge(item), 1))
-            cuts = _smaller_requests(item, world.initial.store.workloads.get(Owner.of(item)))
-            yield Trial(tuple(cuts), owner=newcomer)
-            yield Trial((NeverPreempt(min(priority, MAX_USER_PRIORITY), ""),), owner=newcomer)
-        if goal.risk.code is not RiskCode.LOSS:
-            yield from more_room(goal)
-        if isinstance(victim := goal.item(), Rollable) and priority <= MAX_USER_PRIORITY:
-            snapshot = world.initial.snapshot
-            for pod in pods_of(snapshot, victim)[:1]:
-                higher = priority_for(pod, priority, snapshot)
-                yield (RaisePriority(higher.priority, higher.priority_class),)
+    preemptors = preemptors_of(goal.owner, world)
+    if not preemptors:
+        return
+    preemptor = world.store.workload_of(preemptors[0])
+    priority = preemptors[0].view.priority
+
+    # The preemptor is only edited if the user's change writes it.
+    if preemptor in world.subjects and (workload := goal.item(preemptor)) is not None:
+        if preemptor == goal.owner and isinstance(workload, Rollable):
+            # The workload's new pods evict its own old pods.
+            for strategy in islice(strategies_without_surge(workload), 1):
+                yield (strategy,)
+        cuts = _smaller_requests(workload, world.initial.store.workloads.get(Owner.of(workload)))
+        yield Trial(tuple(cuts), owner=preemptor)
+        never_preempt = NeverPreempt(min(priority, MAX_USER_PRIORITY), priority_class="")
+        yield Trial((never_preempt,), owner=preemptor)
+
+    # For a lasting loss of pods, the usual remedies for missing pods propose more room.
+    if goal.risk.code is not RiskCode.LOSS:
+        yield from more_room(goal)
+
+    # A pod only preempts pods of a lower priority, so the same priority protects the victim.
+    victim = goal.item()
+    if isinstance(victim, Rollable) and priority <= MAX_USER_PRIORITY:
+        snapshot = world.initial.snapshot
+        if pods := pods_of(snapshot, victim):
+            higher = priority_for(pods[0], priority, snapshot)
+            yield (RaisePriority(higher.priority, higher.priority_class),)
 
 
-def _smaller_requests(item: Workload, stored: Workload | None) -> Iterator[LowerRequest]:
-    """Yield the edits that undo raised requests, or cut those of a new workload."""
-    old = {each.name: each for each in stored.template.spec.containers} if stored else {}
-    for new in item.template.spec.containers:
-        for name in (CPU, MEMORY):
-            now = scheduler_amount(name, new.resources.requests.get(name, 0))
-            least = now // _SMALLEST_SHARE // smallest_amount(name) * smallest_amount(name)
-            if new.name in old:
-                least = scheduler_amount(name, old[new.name].resources.requests.get(name, 0))
-            if 0 < least < now:
-                yield LowerRequest(name, now, least, new.name)
+def _smaller_requests(workload: Workload, stored: Workload | None) -> Iterator[LowerRequest]:
+    """Yield edits that undo raised requests, and that cut the requests of new containers.
+
+    `workload` is the version of the user's change, and `stored` the cluster's, if it has one.
+    """
+    old_containers = {old.name: old for old in stored.template.spec.containers} if stored else {}
+    for container in workload.template.spec.containers:
+        old = old_containers.get(container.name)
+        for resource in (CPU, MEMORY):
+            request = scheduler_amount(resource, container.resources.requests.get(resource, 0))
+            if old is not None:
+                lower = scheduler_amount(resource, old.resources.requests.get(resource, 0))
+            else:
+                unit = smallest_amount(resource)
+                lower = request // _FIRST_CUT_DIVISOR // unit * unit
+            if 0 < lower < request:
+                yield LowerRequest(resource, request, lower, container.name)
 
 
 REMEDY: Final = Remedy(
@@ -104,6 +131,6 @@ REMEDY: Final = Remedy(
 
 
 def more_room(goal: Goal) -> Iterator[Trial]:
-    """Yield the moves, and then the nodes, with which no pod needs to preempt or to wait."""
+    """Yield trials that make room before the change: by moving pods, and then with new nodes."""
     yield from moves.before_change(goal)
     yield from new_nodes.before_change(goal)

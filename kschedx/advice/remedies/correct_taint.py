@@ -1,4 +1,9 @@
-"""Correct a taint that looks like a misspelling of one which the pod tolerates."""
+"""Proposes to correct a node's taint that looks like a misspelling of one that the pod tolerates.
+
+For example, the node has `dedicted=gpu` and the pod tolerates `dedicated=gpu`. This is a remedy:
+for each node that rejects a Pending pod for a taint, it only yields an edit, which the caller tests
+by scheduling the pod again.
+"""
 
 from collections.abc import Iterator
 from typing import Final
@@ -11,9 +16,10 @@ from kschedx.diagnosis.explain.rejections.closest_nodes import PodAndRejectingNo
 from kschedx.replay.engine.causes.placement import UntoleratedTaint
 
 
-def _for_taint(cause: UntoleratedTaint, on: PodAndRejectingNode) -> Iterator[Edit]:
+def _for_taint(cause: UntoleratedTaint, rejection: PodAndRejectingNode) -> Iterator[Edit]:
+    """Yield the correction of the node's taint, unless it is temporary or is no misspelling."""
     taint = lasting_taint_of(cause)
-    if taint and (correction := CorrectTaint.of(taint, on.pod.pod.spec, on.cluster)):
+    if taint and (correction := CorrectTaint.of(taint, rejection.pod.pod.spec, rejection.cluster)):
         yield correction
 
 

@@ -1,7 +1,13 @@
-"""The LimitRange that gives containers the amounts which a quota requires.
+"""Proposes a LimitRange whose defaults give containers the amounts that a quota requires.
 
-No edit of the template reaches an injected container. The API server applies a LimitRange's
-defaults again after a webhook has changed the pod, so they do.
+A ResourceQuota on cpu or memory refuses any pod with a container that lacks that request or limit.
+Usually the fix is to set it in the template, but a LimitRange is better in two cases:
+
+- A webhook injects the container, so no edit of the template reaches it. The API server applies a
+  LimitRange's defaults again after the webhook has changed the pod. See `limit_range_step`.
+- Other workloads in the namespace lack the amounts too. See `defaults_for_all`.
+
+In this file, a "side" is either "requests" or "limits".
 """
 
 import shlex
@@ -39,10 +45,15 @@ from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.snapshot import Snapshot
 
 USUAL_AMOUNTS: Final = {CPU: "100m", MEMORY: "128Mi"}
-"""The amounts to begin with if a quota requires them."""
-_LACKING: Final = lazy_compile(r"((?:limits\.|requests\.)?(?:cpu|memory)) for: ([a-z0-9,-]+)")
+"""The amounts to begin with if a quota requires a request or a limit."""
+_MISSING_FIELD_PATTERN: Final = lazy_compile(
+    r"((?:limits\.|requests\.)?(?:cpu|memory)) for: ([a-z0-9,-]+)"
+)
+"""Finds a field and the containers that lack it in a refusal, as in "limits.cpu for: a,b"."""
 _MAX_EXAMPLES: Final = 20
-_LIMITS: Final = {CPU: ("250m", "500m", "1"), MEMORY: ("256Mi", "512Mi", "1Gi")}
+"""The most other workloads that are compared to find which containers a webhook injects."""
+_HIGHER_LIMITS: Final = {CPU: ("250m", "500m", "1"), MEMORY: ("256Mi", "512Mi", "1Gi")}
+"""Higher default limits than `USUAL_AMOUNTS`, for a quota that has room for them."""
 _Field = tuple[str, str]
 """A side and a resource, such as ("limits", "cpu")."""
 
@@ -57,7 +68,7 @@ class CreateLimitRange(Edit):
     proviso: ClassVar[str] = "if its apps can do with them"
     namespace: str
     amounts: tuple[tuple[str, str, str], ...]
-    """The defaults, such as ("limits", "cpu", "500m")."""
+    """The defaults as (side, resource, quantity), such as ("limits", "cpu", "500m")."""
 
     @property
     def message(self) -> str:
@@ -72,11 +83,15 @@ class CreateLimitRange(Edit):
         yield self.note
 
     def _defaults(self, side: str) -> dict[str, Quantity]:
-        return {resource: value for its, resource, value in self.amounts if its == side}
+        """Return the default "requests" or "limits", by resource."""
+        return {
+            resource: quantity for its_side, resource, quantity in self.amounts if its_side == side
+        }
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         limits = self._defaults("limits")
-        requests = limits | self._defaults("requests")  # as the API server fills them in
+        # The API server uses a default limit as the default request too, if that is left out.
+        requests = limits | self._defaults("requests")
         item = LimitRangeItem("Container", default=limits, default_request=requests)
         metadata = ObjectMeta(self.name, namespace=self.namespace)
         return cluster.with_objects([LimitRange(metadata=metadata, spec=LimitRangeSpec((item,)))])
@@ -99,112 +114,172 @@ class CreateLimitRange(Edit):
 
 
 def limit_range_step(item: Workload, quota: str, snapshot: Snapshot) -> ManualStep | None:
-    """Return the step if a container that is not in the template lacks what the quota requires."""
+    """Return the step that adds a LimitRange for the injected containers of the workload `item`.
+
+    `quota` is the name of the ResourceQuota. Return None unless a container that is not in the
+    template lacks an amount which that quota requires.
+    """
     admission = Admission(snapshot, Release())
     pod = next_pod_of(item, admission)
-    stored = snapshot.get(ResourceQuota, f"{pod.namespace}/{quota}")
-    required = set(filter(None, map(_field, stored.spec.hard))) if stored else set()
-    for limit_range in admission.limit_ranges.get(pod.namespace, ()):
+    required = _fields_without_default(quota, pod.namespace, snapshot, admission)
+    in_pod = {container.name: container for container in containers_of(pod.spec)}
+
+    # An injected container is known from the cluster's refusal, from other pods, or from the
+    # model of the next pod. Each source gives the fields that it lacks, by container name.
+    reported = _reported_missing_fields(item, snapshot)
+    injected = _injected_elsewhere(pod, snapshot, reported) if required else {}
+    injected |= {name: container for name, container in in_pod.items() if is_injected(pod, name)}
+    missing = {name: _missing_fields(container, required) for name, container in injected.items()}
+    missing |= {name: fields & required for name, fields in (reported or {}).items()}
+    injected_names = sorted(name for name, fields in missing.items() if fields)
+    if not injected_names:
+        return None
+
+    # The defaults must also suit the template's own containers.
+    containers = injected | in_pod
+    missing = {
+        name: _missing_fields(container, required) for name, container in in_pod.items()
+    } | missing
+    amounts = []
+    for side, resource in sorted(set().union(*missing.values())):
+        lacking = [containers.get(name) for name in missing if (side, resource) in missing[name]]
+        amounts.append((side, resource, _default_amount(side, resource, lacking)))
+    return _as_manual_step(CreateLimitRange(pod.namespace, tuple(amounts)), injected_names)
+
+
+def _fields_without_default(
+    quota_name: str, namespace: str, snapshot: Snapshot, admission: Admission
+) -> set[_Field]:
+    """Return the fields that a quota requires, and for which no LimitRange has a default yet."""
+    quota = snapshot.get(ResourceQuota, f"{namespace}/{quota_name}")
+    required = set(filter(None, map(_required_field, quota.spec.hard))) if quota else set()
+    for limit_range in admission.limit_ranges.get(namespace, ()):
         for limit in limit_range.spec.limits:
             required -= {(LIMITS, name) for name in limit.default}
             required -= {(REQUESTS, name) for name in limit.default_request}
-    own = {container.name: container for container in containers_of(pod.spec)}
-    reported = _reported(item, snapshot)
-    seen = _injected_elsewhere(pod, snapshot, reported) if required else {}
-    injected = seen | {name: each for name, each in own.items() if is_injected(pod, name)}
-    lacks = {name: _lacks(each, required) for name, each in injected.items()}
-    lacks |= {name: fields & required for name, fields in (reported or {}).items()}
-    if not (names := sorted(name for name in lacks if lacks[name])):
-        return None
-    containers = injected | own
-    lacks = {name: _lacks(each, required) for name, each in own.items()} | lacks
-    amounts = []
-    for side, resource in sorted(set().union(*lacks.values())):
-        lacking = [containers.get(name) for name in lacks if (side, resource) in lacks[name]]
-        amounts.append((side, resource, _amount(side, resource, lacking)))
-    return _step(CreateLimitRange(pod.namespace, tuple(amounts)), names)
+    return required
 
 
-def _field(key: str) -> _Field | None:
+def _required_field(key: str) -> _Field | None:
+    """Return the field that a key of a quota requires of each container; None if it requires none.
+
+    Only cpu and memory are required. A plain "cpu" means the same as "requests.cpu".
+    """
     side, _, name = key.rpartition(".")
     is_required = name in USUAL_AMOUNTS and side in ("", REQUESTS, LIMITS)
     return (side or REQUESTS, name) if is_required else None
 
 
-def _lacks(container: Container, required: Collection[_Field]) -> set[_Field]:
-    return {each for each in required if each[1] not in getattr(container.resources, each[0])}
+def _missing_fields(container: Container, required: Collection[_Field]) -> set[_Field]:
+    """Return the `required` fields that the container does not set."""
+    return {
+        (side, resource)
+        for side, resource in required
+        if resource not in getattr(container.resources, side)
+    }
 
 
-def _reported(item: Workload, snapshot: Snapshot) -> dict[str, set[_Field]] | None:
-    """Return what the newest refusal misses in containers that no template has.
+def _reported_missing_fields(
+    workload: Workload, snapshot: Snapshot
+) -> dict[str, set[_Field]] | None:
+    """Return the fields that the cluster's newest refusal misses, by the container's name.
 
-    None means that no refusal names containers, as in a saved snapshot.
+    Containers that a template has are left out. None means that no refusal names containers, as in
+    a saved snapshot.
     """
-    reports = (each.report for each in recorded_failures(snapshot, item, ()) if each.report)
-    pairs = next(filter(None, (_LACKING.findall(report.text) for report in reports)), None)
-    if pairs is None:
+    failures = recorded_failures(snapshot, workload, ())
+    reports = (failure.report for failure in failures if failure.report)
+    matches = next(
+        filter(None, (_MISSING_FIELD_PATTERN.findall(report.text) for report in reports)), None
+    )
+    if matches is None:
         return None
-    templates = (each.template for each in (item, *replica_sets_of(snapshot, item)))
-    written = {container.name for each in templates for container in containers_of(each.spec)}
-    found: dict[str, set[_Field]] = {}
-    for key, names in pairs:
-        for name in set(names.split(",")) - written:
-            found.setdefault(name, set()).update(filter(None, [_field(key)]))
-    return found
+    templates = [owner.template for owner in (workload, *replica_sets_of(snapshot, workload))]
+    in_templates = {
+        container.name for template in templates for container in containers_of(template.spec)
+    }
+    missing: dict[str, set[_Field]] = {}
+    for key, names in matches:
+        field = _required_field(key)
+        for name in set(names.split(",")) - in_templates:
+            fields = missing.setdefault(name, set())
+            if field:
+                fields.add(field)
+    return missing
 
 
 def _injected_elsewhere(
-    pod: Pod, snapshot: Snapshot, named: Collection[str] | None
+    pod: Pod, snapshot: Snapshot, names: Collection[str] | None
 ) -> dict[str, Container]:
-    """Return the `named` containers as other pods have them.
+    """Return the containers that webhooks probably inject into `pod`, as other pods have them.
 
-    Without names, return those that all workloads get which pass the same webhooks as the pod.
+    If their `names` are known, any pod's containers with these names are used. With None, they are
+    the containers that are injected into all workloads which pass the same webhooks as `pod`.
     """
-    if named is not None:
-        pods = snapshot.all(Pod).values() if named else ()
-        return {c.name: c for each in pods for c in containers_of(each.spec) if c.name in named}
-    alike = list(islice(_injections(pod, snapshot), _MAX_EXAMPLES))
-    first = alike[0] if alike else {}
-    return {name: each for name, each in first.items() if all(name in other for other in alike)}
+    if names is not None:
+        pods = snapshot.all(Pod).values() if names else ()
+        containers = (container for other in pods for container in containers_of(other.spec))
+        return {container.name: container for container in containers if container.name in names}
+    injections = list(islice(_injections_of_like_workloads(pod, snapshot), _MAX_EXAMPLES))
+    if not injections:
+        return {}
+    common_names = set(injections[0]).intersection(*injections)
+    return {name: container for name, container in injections[0].items() if name in common_names}
 
 
-def _injections(pod: Pod, snapshot: Snapshot) -> Iterator[dict[str, Container]]:
+def _injections_of_like_workloads(pod: Pod, snapshot: Snapshot) -> Iterator[dict[str, Container]]:
+    """Yield the injected containers of each workload that passes the same webhooks as `pod`."""
     webhooks = set(mutators_of(pod, snapshot))
     examples = examples_in(snapshot)
-    done = set()
-    if any(map(examples.has_pods, filter(None, [example_workload_of(pod, snapshot)]))):
-        return  # its own pods show what it gets
+    workload = example_workload_of(pod, snapshot)
+    if workload and examples.has_pods(workload):
+        return  # the workload's own pods show what it gets
     if not webhooks:
         return
+    seen: set[Owner] = set()
     for other in examples.snapshot.all(Pod).values():
-        if (owner := example_workload_of(other, snapshot)) is not None and owner not in done:
-            done.add(owner)
-            is_alike = set(mutators_of(other, snapshot)) == webhooks
-            if example := examples.of_workload(owner) if is_alike else None:
-                yield {each.container.name: each.container for each in example.mutation.injected}
+        owner = example_workload_of(other, snapshot)
+        if owner is None or owner in seen:
+            continue
+        seen.add(owner)
+        if set(mutators_of(other, snapshot)) != webhooks:
+            continue
+        if example := examples.of_workload(owner):
+            yield {added.container.name: added.container for added in example.mutation.injected}
 
 
-def _amount(side: str, resource: str, lacking: Collection[Container | None]) -> str:
-    """Return the default. A limit must cover each request, so it may be a placeholder."""
+def _default_amount(side: str, resource: str, lacking: Collection[Container | None]) -> str:
+    """Return the default of one field for the containers that lack it; None is an unknown one.
+
+    A limit must cover each container's request. If a request is unknown, the result is a
+    placeholder for the user to fill in, such as "CPU_LIMIT".
+    """
     if side == REQUESTS:
         return USUAL_AMOUNTS[resource]
     if None in lacking:
         return f"{resource.upper()}_LIMIT"
-    requests = (each.resources.requests.get(resource, 0) for each in lacking if each)
+    requests = (container.resources.requests.get(resource, 0) for container in lacking if container)
     return str(max(USUAL_AMOUNTS[resource], *requests, key=to_nano))
 
 
-def _step(edit: CreateLimitRange, names: list[str]) -> ManualStep:
-    unknown = [value for _, _, value in edit.amounts if value.endswith("_LIMIT")]
-    sidecars = noun_and_names("container", names)
+def _as_manual_step(edit: CreateLimitRange, container_names: list[str]) -> ManualStep:
+    """Return the edit as a manual step for these injected containers."""
+    placeholders = [value for _, _, value in edit.amounts if value.endswith("_LIMIT")]
+    confirm = ""
+    look_for = ""
+    if placeholders:
+        confirm = kubectl("get", "mutatingwebhookconfigurations")
+        look_for = (
+            f"{placeholders[0]}: at least what any container requests, also that of the webhook"
+        )
+    sidecars = noun_and_names("container", container_names)
     return ManualStep(
         f"Add a LimitRange, whose defaults also reach the injected {sidecars}",
         (edit.note,),
-        edit.command,
-        kubectl("get", "mutatingwebhookconfigurations") if unknown else "",
-        f"{unknown[0]}: at least what any container requests, also that of the webhook"
-        if unknown
-        else "",
+        command=edit.command,
+        confirm=confirm,
+        look_for=look_for,
+        # A controller's retries back off to at most 1,000 seconds.
         result="the controller creates the pods at its next try, within 17m",
         remedy=RemedyKind.CREATE_MISSING,
         repairs_cause=True,
@@ -212,65 +287,93 @@ def _step(edit: CreateLimitRange, names: list[str]) -> ManualStep:
 
 
 def defaults_for_all(item: Workload, quota: str, snapshot: Snapshot) -> CreateLimitRange | None:
-    """Return the namespace's first LimitRange, if other workloads lack the required amounts too."""
+    """Return a LimitRange for the namespace, if workloads besides `item` lack the amounts too.
+
+    `quota` is the ResourceQuota that requires them, as "namespace/name". Return None if it has
+    scopes, if the namespace has a LimitRange already, or if the defaults would exceed the quota.
+    """
     stored = snapshot.get(ResourceQuota, quota)
     if stored is None or stored.spec.scopes or stored.spec.scope_selector:
         return None
     if snapshot.in_namespace(LimitRange, item.namespace):
         return None
-    hard = {field: most for key, most in stored.spec.hard.items() if (field := _field(key))}
+    hard = {
+        field: limit for key, limit in stored.spec.hard.items() if (field := _required_field(key))
+    }
     pods = [pod for pod in pods_in_namespace(snapshot, item.namespace) if not pod.terminal]
-    lacking = (pod for pod in pods if any(_lacks(c, hard) for c in containers_of(pod.spec)))
-    if not {example_workload_of(pod, snapshot) for pod in lacking} - {None, Owner.of(item)}:
+    lacking_workloads = {
+        example_workload_of(pod, snapshot) for pod in pods if _any_container_lacks(pod, hard)
+    }
+    if not lacking_workloads - {None, Owner.of(item)}:
         return None
+
     specs = item.template.spec, *(pod.spec for pod in pods)
-    containers = [each for spec in specs for each in containers_of(spec)]
+    containers = [container for spec in specs for container in containers_of(spec)]
+    missing_fields = {
+        field for container in containers for field in _missing_fields(container, hard)
+    }
     amounts = []
-    for side, resource in sorted(set().union(*(_lacks(each, hard) for each in containers))):
-        own = [getattr(each.resources, side).get(resource, 0) for each in containers]
-        share = (to_nano(hard[side, resource]) - sum(map(to_nano, own))) // own.count(0)
-        least = _amount(side, resource, [c for c in containers if _lacks(c, [(side, resource)])])
+    for side, resource in sorted(missing_fields):
+        # Divide the free part of the quota among the containers that would get the default.
+        stated = [getattr(container.resources, side).get(resource, 0) for container in containers]
+        share = (to_nano(hard[side, resource]) - sum(map(to_nano, stated))) // stated.count(0)
+        lacking = [
+            container for container in containers if _missing_fields(container, [(side, resource)])
+        ]
+        least = _default_amount(side, resource, lacking)
         if to_nano(least) > share:
             return None  # the quota would be full before all pods are replaced
-        # A low limit kills or slows an app. Half of the room stays free for rollouts.
-        higher = (e for e in _LIMITS[resource] if side == LIMITS and to_nano(e) * 2 <= share)
-        amounts.append((side, resource, max([least, *higher], key=to_nano)))
-        if (REQUESTS, resource) not in hard:  # it would default to the limit
+        choices = [least]
+        if side == LIMITS:
+            # A low limit kills or slows an app. Half of the room stays free for rollouts.
+            choices += [limit for limit in _HIGHER_LIMITS[resource] if to_nano(limit) * 2 <= share]
+        amounts.append((side, resource, max(choices, key=to_nano)))
+        if (REQUESTS, resource) not in hard:
+            # Without a default of its own, the request would be as high as the limit.
             amounts.append((REQUESTS, resource, USUAL_AMOUNTS[resource]))
     return CreateLimitRange(item.namespace, tuple(amounts))
 
 
+def _any_container_lacks(pod: Pod, required: Collection[_Field]) -> bool:
+    return any(_missing_fields(container, required) for container in containers_of(pod.spec))
+
+
 def amounts_for_quota(refusal: QuotaRefusal, item: Workload, admission: Admission) -> Edit | None:
-    """Return the edit that sets what a quota requires; None if an injected container lacks it."""
+    """Return the edit of the template that sets the amount which a quota requires.
+
+    Return None if that cannot help, because an injected container lacks the amount.
+    """
     pod = next_pod_of(item, admission)
     edit = _required_amounts(refusal.resource, pod)
-    quota = refusal.quota.partition("/")[2]
-    has_sidecar = limit_range_step(item, quota, admission.snapshot) is not None
+    quota_name = refusal.quota.partition("/")[2]
+    has_sidecar = limit_range_step(item, quota_name, admission.snapshot) is not None
     if has_sidecar or changes_additions(pod, edit.apply_to_pod(pod)):
         return None
     return edit
 
 
-def _required_amounts(required: str, pod: Pod) -> SetResources:
-    """Return the edit that sets what a quota requires. A limit is at least the request."""
-    side, _, name = required.rpartition(".")
-    amounts = tuple(
-        (
-            container.name,
-            max(USUAL_AMOUNTS[name], container.resources.requests.get(name, 0), key=to_nano),
-        )
-        for container in containers_of(pod.spec)
-        if name not in getattr(container.resources, side or "requests")
-    )
-    return SetResources(side or "requests", name, amounts)
+def _required_amounts(quota_key: str, pod: Pod) -> SetResources:
+    """Return the edit that sets a field, such as "limits.cpu", in each container that lacks it."""
+    prefix, _, resource = quota_key.rpartition(".")
+    side = prefix or "requests"
+    amounts: list[tuple[str, Quantity]] = []
+    for container in containers_of(pod.spec):
+        if resource not in getattr(container.resources, side):
+            # A limit must not be below the container's request.
+            request = container.resources.requests.get(resource, 0)
+            amounts.append((container.name, max(USUAL_AMOUNTS[resource], request, key=to_nano)))
+    return SetResources(side, resource, tuple(amounts))
 
 
 def _for_refusal(refusal: CreationRefusal, item: Workload, admission: Admission) -> Iterator[Edit]:
+    """Yield a LimitRange for the namespace, if a quota refuses a pod that lacks an amount."""
+    # A refusal with a `need` is about a quota that is full.
     if not isinstance(refusal, QuotaRefusal) or refusal.need:
         return
-    # For an injected container, the diagnosis has `limit_range_step` instead.
-    if amounts_for_quota(refusal, item, admission):
-        yield from filter(None, [defaults_for_all(item, refusal.quota, admission.snapshot)])
+    if amounts_for_quota(refusal, item, admission) is None:
+        return  # for an injected container, the diagnosis offers `limit_range_step` instead
+    if edit := defaults_for_all(item, refusal.quota, admission.snapshot):
+        yield edit
 
 
 REMEDY: Final = Remedy(against_refusal=_for_refusal)

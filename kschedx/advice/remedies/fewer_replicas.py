@@ -1,6 +1,8 @@
-"""Run fewer replicas, if the pods exclude each other or the cluster cannot hold more.
+"""Proposes to run fewer replicas, if the pods exclude each other or the cluster is full.
 
-A StatefulSet with claims keeps its replicas, unless its own growth is to blame. An autoscaler
+For example, 4 replicas with an anti-affinity by hostname never fit 3 nodes. This is a remedy: it
+only yields edits, which the caller simulates. Two tests here tell when such a fix is a bad idea: a
+StatefulSet with claims keeps its replicas, unless its own growth is to blame, and an autoscaler
 keeps its maximum while the pods are above their target.
 """
 
@@ -35,6 +37,7 @@ from kschedx.replay.engine.causes.room import (
 )
 
 _MANY_WAITING: Final = 5
+"""If nodes are merely full, at least this many replicas must wait for the fix to be proposed."""
 
 
 def _for_full_cluster(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits]:
@@ -50,35 +53,42 @@ def _for_full_cluster(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits]
     if edit is None:
         return
     owner = attempt.pod.pod.metadata.controller
-    node_of_pod = {
+    # The node of each replica that has one.
+    node_by_replica = {
         pod.key: cluster.nodes[name]
         for name, pods in cluster.pods_in_namespace(attempt.pod.namespace).items()
         for pod in pods
         if pod.pod.metadata.controller == owner
     }
 
-    most_wait = edit.before - edit.after >= max(edit.after, _MANY_WAITING)
+    most_replicas_wait = edit.before - edit.after >= max(edit.after, _MANY_WAITING)
 
     def leaves_no_place(cause: Cause, node: NodeView) -> bool:
+        """Return whether this reason for a node's rejection shows that there are too many pods."""
         match cause:
             case PodToBeApartFrom(pod=other) | HostPortTaken(holder=other):
-                return other in node_of_pod
+                return other in node_by_replica
             case ClaimInUse():
-                return any(other in node_of_pod for other in cause.pods)
+                return any(other in node_by_replica for other in cause.pods)
             case InsufficientResource() | TooManyPods():
-                return len(cluster.nodes) == 1 or is_local(node.node) or most_wait
+                return len(cluster.nodes) == 1 or is_local(node.node) or most_replicas_wait
         return False
 
-    traces = ((attempt.traces.get(node.name), node) for node in node_of_pod.values())
-    if any(leaves_no_place(c, node) for trace, node in traces if trace for c in trace.causes):
-        yield (edit,)
+    for node in node_by_replica.values():
+        trace = attempt.traces.get(node.name)  # why this node rejects the Pending pod
+        if trace and any(leaves_no_place(cause, node) for cause in trace.causes):
+            yield (edit,)
+            return
 
 
 def _for_too_few_domains(incident: Incident) -> Iterator[Proposal]:
-    """Yield one replica for each node or zone, if an anti-affinity stops a rollout."""
-    item = incident.workload
+    """Yield a scale-down to one replica per node or zone, if an anti-affinity stops a rollout."""
+    workload = incident.workload
     diagnosis = incident.investigation.diagnosis if incident.investigation else None
-    if not (isinstance(item, Rollable) and incident.has_old_pods_in_the_way) or item.has_ordinals:
+    if (
+        not (isinstance(workload, Rollable) and incident.has_old_pods_in_the_way)
+        or workload.has_ordinals
+    ):
         return
     if isinstance(diagnosis, MoreReplicasThanDomains):
         domains = len(diagnosis.pods)
@@ -88,32 +98,42 @@ def _for_too_few_domains(incident: Incident) -> Iterator[Proposal]:
         return
 
     # A change that writes the workload would undo the scaling.
-    is_stored = incident.cluster.snapshot.get(type(item), key_of(item)) == item
-    if not (is_stored and 0 < domains < item.replicas):
+    is_stored = incident.cluster.snapshot.get(type(workload), key_of(workload)) == workload
+    if not (is_stored and 0 < domains < workload.replicas):
         return
-    scale = ReduceReplicas(item.kind, key_of(item), item.replicas, domains)
-    yield (scale,)
+    scale_down = ReduceReplicas(workload.kind, key_of(workload), workload.replicas, domains)
+    yield (scale_down,)
+    # The caller has simulated the proposal by now. If it was not enough, the rollout must also do
+    # without an extra pod.
     if not incident.has_fix(ReduceReplicas.code):
-        for strategy in strategies_without_surge(scale.apply_to_workload(item)):
-            yield scale, strategy
+        for strategy in strategies_without_surge(scale_down.apply_to_workload(workload)):
+            yield scale_down, strategy
 
 
 def drops_member(candidate: Candidate, problem: ProblemFacts) -> bool:
-    """Return whether it takes replicas from a StatefulSet with claims, which has not just grown."""
+    """Return whether a possible fix takes replicas from a StatefulSet that has claims.
+
+    A fix that only undoes a recent scale-up does not count.
+    """
     has_claims = problem.workload is not None and bool(problem.workload.claim_templates)
     is_fewer = candidate.replayed and ReduceReplicas.code in candidate.codes
     return has_claims and is_fewer and not takes_back(candidate, problem)
 
 
 def caps_busy_autoscaler(candidate: Candidate, problem: ProblemFacts) -> bool:
-    """Return whether it lowers an autoscaler's maximum while the pods are above their target."""
+    """Return whether a possible fix lowers the maximum of an autoscaler whose pods are busy."""
     if problem.cluster is None:
         return False
-    edits = (each for each in candidate.all_edits if isinstance(each, ReduceReplicas | ScaleDown))
+    edits = (
+        fix_edit
+        for fix_edit in candidate.all_edits
+        if isinstance(fix_edit, ReduceReplicas | ScaleDown)
+    )
     return any(_is_above_target(edit, problem.cluster.snapshot) for edit in edits)
 
 
 def _is_above_target(edit: ReduceReplicas | ScaleDown, snapshot: Snapshot) -> bool:
+    """Return whether the edit lowers an autoscaler's maximum while its metric is above target."""
     workload = stored_workload(edit.owner, snapshot)
     scaler = scaler_of_owner(workload, snapshot) if workload else None
     if scaler is None or workload is None or not 0 < edit.scales_to < scaler.maximum:

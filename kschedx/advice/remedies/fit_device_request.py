@@ -1,6 +1,11 @@
-"""Repair a pod's request for devices, ask for fewer, or free those that an unused claim holds.
+"""Proposes fixes for a Pending pod whose request for devices, such as GPUs, cannot be met.
 
-Few clusters have such requests, so the edits are imported only where they are needed.
+This is about Dynamic Resource Allocation. The fixes repair the request, ask for fewer devices, or
+free those that an unused ResourceClaim holds. As a remedy, the module only yields edits, which the
+caller tests by scheduling the pod again.
+
+Few clusters have such requests, so the classes are imported only where they are needed.
+`NAME.if_loaded` refers to such a class without importing it.
 """
 
 from __future__ import annotations
@@ -27,9 +32,10 @@ if TYPE_CHECKING:
     from kschedx.replay.engine.causes.devices import NoDevices
 
 _MAX_CLASSES: Final = 3
+"""The most DeviceClasses with similar names that are proposed for one that does not exist."""
 
 
-def _for_lacking_devices(cause: NoDevices, on: PodAndRejectingNode) -> Iterator[Edit]:
+def _for_lacking_devices(cause: NoDevices, rejection: PodAndRejectingNode) -> Iterator[Edit]:
     """Yield edits for a node that lacks the devices, such as GPUs, that the pod requests.
 
     Nothing is yielded unless exactly one of the pod's device requests is unsatisfied.
@@ -44,35 +50,45 @@ def _for_lacking_devices(cause: NoDevices, on: PodAndRejectingNode) -> Iterator[
     )
     from kschedx.replay.engine.causes.device_findings import InUse, Tainted
 
+    # Each group has the node's devices that are unavailable for one reason, its obstacle.
+    obstacles = [group.obstacle for group in request.groups]
     taints = {
-        (each.key, each.value, each.effect)
-        for group in request.groups
-        if isinstance(each := group.obstacle, Tainted)
+        (obstacle.key, obstacle.value, obstacle.effect)
+        for obstacle in obstacles
+        if isinstance(obstacle, Tainted)
     }
 
+    # A request that comes from an extended resource has no claim that the user could edit.
     if not request.resource:
         for taint in sorted(taints):
             yield TolerateDeviceTaint(request.claim, request.request, Taint(*taint))
         if request.count is not None and 0 < request.free < request.count:
-            numbers = request.count, request.free
-            yield RequestFewerDevices(request.claim, request.request, *numbers)
+            yield RequestFewerDevices(request.claim, request.request, request.count, request.free)
     for group in request.groups:
-        each = group.obstacle
-        if isinstance(each, InUse) and not each.pods and len(group.devices) >= request.missing:
-            yield DeleteDeviceClaim(each.claim)
+        holder = group.obstacle
+        # Deleting a claim that no pod uses frees its devices.
+        if isinstance(holder, InUse) and not holder.pods and len(group.devices) >= request.missing:
+            yield DeleteDeviceClaim(holder.claim)
 
 
-def _for_extended_resource(cause: InsufficientResource, on: PodAndRejectingNode) -> Iterator[Edit]:
+def _for_extended_resource(
+    cause: InsufficientResource, rejection: PodAndRejectingNode
+) -> Iterator[Edit]:
     """Yield edits that let a DeviceClass provide an extended resource that no node reports.
 
     Only DeviceClasses with the resource's vendor domain, such as nvidia.com, are considered.
     """
     resource = cause.resource
-    vendor = resource.partition("/")[0].split(".")[-2:]
-    if any(resource in node.node.status.capacity for node in on.cluster.nodes.values()):
+    vendor_domain = resource.partition("/")[0].split(".")[-2:]
+    if any(resource in node.node.status.capacity for node in rejection.cluster.nodes.values()):
         return
-    for name, item in sorted(on.cluster.snapshot.all(DEVICE_CLASS.if_loaded).items()):
-        if item.spec.extended_resource_name is None and name.split(".")[-2:] == vendor:
+    for name, device_class in sorted(
+        rejection.cluster.snapshot.all(DEVICE_CLASS.if_loaded).items()
+    ):
+        if (
+            device_class.spec.extended_resource_name is None
+            and name.split(".")[-2:] == vendor_domain
+        ):
             from kschedx.advice.edits.devices import ServeResource
 
             yield ServeResource(name, resource)
@@ -92,15 +108,14 @@ def _for_broken_request(attempt: Attempt, cluster: ClusterView) -> Iterator[Edit
                 classes = sorted(cluster.snapshot.all(DEVICE_CLASS.if_loaded))
                 for name in closest_names(cause.device_class, classes, _MAX_CLASSES):
                     yield (UseDeviceClass(cause.claim, cause.request, cause.device_class, name),)
-    failed = attempt.error_cause
-    if isinstance(failed, SELECTOR_FAILED.if_loaded) and failed.missing:
+    error = attempt.error_cause
+    if isinstance(error, SELECTOR_FAILED.if_loaded) and error.missing:
         from kschedx.advice.edits.devices import CheckAttribute, CheckAttributeInClass
 
-        place = failed.selector, failed.missing
-        if failed.device_class:
-            yield (CheckAttributeInClass(failed.device_class, *place),)
+        if error.device_class:  # the selector belongs to the class, and not to the claim
+            yield (CheckAttributeInClass(error.device_class, error.selector, error.missing),)
         else:
-            yield (CheckAttribute(failed.claim, failed.request, *place),)
+            yield (CheckAttribute(error.claim, error.request, error.selector, error.missing),)
 
 
 REMEDY: Final = Remedy(

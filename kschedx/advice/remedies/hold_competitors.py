@@ -1,4 +1,9 @@
-"""Hold back waiting pods that would take the room which a rollout frees for its new pod."""
+"""Proposes to hold back other pods that would take the room which a rollout frees.
+
+In a full cluster, a rollout stops an old pod to make room for a new one. If another waiting pod, a
+competitor, gets that room first, the rollout is stuck. This is a remedy: it only yields proposals,
+such as to suspend the competitor's Job. The `Goal` simulates the rollout again with each.
+"""
 
 from collections.abc import Iterable, Iterator
 from typing import Final
@@ -16,38 +21,44 @@ from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.model.api.pod import PodSchedulingGate
 
 _MAX_HELD_GROUPS: Final = 5
-"""How often a fix may hold back further pods, which take the room in place of the first."""
+"""The most rounds in which further competitors are held back, as they replace the held ones."""
 
 
 def _for_stuck_rollout(goal: Goal) -> Iterator[Proposal]:
     stuck = goal.rollout
+    # If the rollout only waits for pods that are not Ready now, more room does not help.
     if stuck is None or stuck.worst.doubted_pods:
         return
     if stuck.new_pod is not None:
+        # The competitor is a pod that another workload would create during the rollout.
         without_new_pod = replace(stuck.worst.rollout, arrivals={})
         yield Trial((HoldNewPods(stuck.new_pod.owner),), scenario=without_new_pod)
     yield from _hold_edits(goal, stuck)
 
 
 def _hold_edits(goal: Goal, stuck: StuckRollout) -> Iterator[Edits]:
-    """Yield the edit that holds back the fewest waiting pods with which the rollout gets room."""
+    """Yield the edit that holds back as few waiting pods as the rollout needs to get room."""
 
-    def holding(pods: Iterable[str]) -> Trial:
+    def trial_holding(pods: Iterable[str]) -> Trial:
         return Trial((HoldPods(tuple(pods), gates=_supports_gates(stuck)),))
 
-    held = dict.fromkeys(_pending_competitors(stuck, stuck.run))
-    if not held:
+    held_pods = dict.fromkeys(_pending_competitors(stuck, stuck.run))  # an ordered set
+    if not held_pods:
         return
+    # Once these pods are held back, others may take the room. Add those too.
     for _ in range(_MAX_HELD_GROUPS):
-        tried = goal.simulate(holding(held))
+        tried = goal.simulate(trial_holding(held_pods))
         if tried.reaches_goal or tried.rollout is None:
             break
-        held |= dict.fromkeys(_pending_competitors(stuck, tried.rollout.run))
-    for pod in list(held):
-        fewer = [other for other in held if other != pod]
-        if fewer and tried.reaches_goal and goal.is_as_good(holding(held), holding(fewer).edits):
-            del held[pod]
-    yield holding(held).edits
+        held_pods |= dict.fromkeys(_pending_competitors(stuck, tried.rollout.run))
+    # Release each pod again if the rollout does just as well without holding it.
+    for pod in list(held_pods):
+        others = [other for other in held_pods if other != pod]
+        if not (others and tried.reaches_goal):
+            continue
+        if goal.is_as_good(trial_holding(held_pods), trial_holding(others).edits):
+            del held_pods[pod]
+    yield trial_holding(held_pods).edits
 
 
 def _pending_competitors(stuck: StuckRollout, run: RolloutRun) -> tuple[str, ...]:
@@ -62,6 +73,7 @@ def _pending_competitors(stuck: StuckRollout, run: RolloutRun) -> tuple[str, ...
 
 
 def _supports_gates(stuck: StuckRollout) -> bool:
+    """Return whether the rollout's scheduler would hold back a pod that has a scheduling gate."""
     gated = stuck.pod.with_spec(scheduling_gates=(PodSchedulingGate("example.com/wait"),))
     scheduler = stuck.worst.world.scheduler
     cluster = stuck.cluster

@@ -1,4 +1,9 @@
-"""Keep all pods of a workload on one node, if they share a volume that attaches to only one."""
+"""Proposes to keep all pods of a workload on one node, because they share a volume.
+
+A ReadWriteOnce volume attaches to only one node. If a rollout's new pod lands on another node than
+the old pod, it waits for the volume forever. A pod affinity to the workload's own pods prevents
+that. This is a remedy: it only yields sets of edits, which the caller simulates.
+"""
 
 from collections.abc import Iterator
 from typing import Final
@@ -12,14 +17,16 @@ from kschedx.model.api.workloads.rollable import Rollable
 
 
 def _for_attached_volume(incident: Incident) -> Iterator[Proposal]:
-    item = incident.workload
-    if not (isinstance(item, Rollable) and item.selector and incident.waits_for_volume):
+    workload = incident.workload
+    if not (isinstance(workload, Rollable) and workload.selector and incident.waits_for_volume):
         return
-    together = KeepOnOneNode(tuple(sorted(item.selector.match_labels.items())))
-    yield (together,)
+    affinity_edit = KeepOnOneNode(tuple(sorted(workload.selector.match_labels.items())))
+    yield (affinity_edit,)
+    # The node may have no room for the new pod beside the old one. So also try the affinity with
+    # each strategy that stops an old pod first, unless a fix with such a strategy works already.
     if not incident.has_fix(SetStrategy.code):
-        for strategy in strategies_without_surge(item):
-            yield strategy, together
+        for strategy in strategies_without_surge(workload):
+            yield strategy, affinity_edit
 
 
 REMEDY: Final = Remedy(propose=_for_attached_volume)
