@@ -1,7 +1,9 @@
-"""The test that a culprit must pass: with that one thing put right, does the pod get further?
+"""Tests whether a suspect, such as a broken agent or a new revision, keeps a pod Pending.
 
-Whoever blames a component, an addition of admission or a revision for a pod without a node builds
-the repair here, and asks `gets_further`.
+Before an answer blames something, kschedx assumes that this one thing is put right, and replays the
+scheduler. For example, an agent that has not removed its startup taint is blamed only if the pod
+would get further without that taint. The `with_*` and `without_*` functions build the assumption,
+which is a `Repair`, and `gets_further` tests it.
 """
 
 from kschedx.base.record import replace
@@ -22,56 +24,85 @@ from kschedx.replay.engine.causes.placement import NodeAffinityMismatch
 
 
 def gets_further(repair: Repair | None, evidence: Evidence) -> bool:
-    """Return whether the pod then gets a node, meets a later cause, or has fewer obstacles.
+    """Return whether the repair brings the pod closer to getting a node.
 
-    What cannot be replayed is not cleared of the blame, so the result is then True.
+    That is so if the pod then gets a node, fails only at a later stage (such as capacity instead
+    of labels), or has fewer obstacles on its best node. If there is no repair or it cannot be
+    replayed, the suspect is not cleared, and the result is True.
     """
-    after = repair.replay(evidence) if repair is not None and evidence.left else None
+    if repair is None or not evidence.left:
+        return True
+    after = repair.replay(evidence)
     if after is None or _last_stage(after) > _last_stage(evidence):
         return True
     nodes = evidence.funnel.remaining_nodes
-    return min(_obstacles(n, after) for n in nodes) < min(_obstacles(n, evidence) for n in nodes)
+    fewest_after = min(_count_obstacles(node, after) for node in nodes)
+    fewest_before = min(_count_obstacles(node, evidence) for node in nodes)
+    return fewest_after < fewest_before
 
 
 def _last_stage(evidence: Evidence) -> FunnelStage:
+    """Return the latest stage of checks, such as TAINTS, at which a node rejects the pod."""
     return max((group.stage for group in evidence.left), default=FunnelStage.PINNED)
 
 
-def _obstacles(node: str, evidence: Evidence) -> tuple[int, int]:
-    """Count the rules that a node fails, and if there are none, the kinds of room that it lacks."""
+def _count_obstacles(node: str, evidence: Evidence) -> tuple[int, int]:
+    """Return (failed rules, kinds of missing room) for a node. A lower pair is closer to fitting.
+
+    Missing room, such as too little cpu, is counted only if the node fails no rule.
+    """
     causes = evidence.causes.by_node.get(node, ())
-    rules = sum(
+    failed_rules = sum(
         len(cause.failed) if isinstance(cause, NodeAffinityMismatch) else 1
         for cause in causes
         if stage_of(cause) < FunnelStage.CAPACITY
     )
-    return rules, 0 if rules else len(causes)
+    if failed_rules:
+        return failed_rules, 0
+    return 0, len(causes)
 
 
 def with_need_met(need: Need, evidence: Evidence) -> Repair | None:
-    """Return the repair in which an agent has done its work on the nodes; None for other needs."""
+    """Return the repair in which an agent has done its work on the nodes that lack it.
+
+    The agent has removed a taint, set a label or published a resource. Return None for any other
+    kind of need, and for a need that names no nodes.
+    """
     if need.kind not in (NeedKind.TAINT, NeedKind.LABEL, NeedKind.RESOURCE) or not need.nodes:
         return None
     views = filter(None, map(evidence.cluster.nodes.get, need.nodes))
-    return Repair(nodes=tuple(_served(view.node, need, evidence) for view in views))
+    return Repair(nodes=tuple(_node_with_need_met(view.node, need, evidence) for view in views))
 
 
-def _served(node: Node, need: Need, evidence: Evidence) -> Node:
+def _node_with_need_met(node: Node, need: Need, evidence: Evidence) -> Node:
+    """Return the node without the taint, or with the resource or label, that `need` names."""
     if need.kind is NeedKind.TAINT:
         taints = tuple(taint for taint in node.spec.taints if taint.key != need.name)
         return replace(node, spec=replace(node.spec, taints=taints))
     if need.kind is NeedKind.RESOURCE:
+        # The node gets enough for the waiting pod and for the pods that it already has.
         pods = evidence.attempt.pod, *evidence.cluster.nodes[node.name].pods
         enough = sum(pod.spec_requests.get(need.name, 0) for pod in pods)
         return node.with_capacity(need.name, format_exact(need.name, enough))
-    causes = evidence.causes.by_node.get(node.name, ())
-    rules = (r for cause in causes if isinstance(cause, NodeAffinityMismatch) for r in cause.failed)
-    wanted = (value for rule in rules if rule.key == need.name for value in rule.values)
-    return node.with_label(need.name, next(wanted, ""))
+    return node.with_label(need.name, _required_label_value(need.name, node, evidence))
+
+
+def _required_label_value(key: str, node: Node, evidence: Evidence) -> str:
+    """Return the first value in the pod's rules for a label that the node fails; else ""."""
+    for cause in evidence.causes.by_node.get(node.name, ()):
+        if not isinstance(cause, NodeAffinityMismatch):
+            continue
+        for requirement in cause.failed:
+            if requirement.key == key and requirement.values:
+                return requirement.values[0]
+    return ""
 
 
 def without_raise(origin: RequestOrigin, resource: str) -> Repair:
-    """Return the repair in which a container requests what the template says."""
+    """Return the repair in which a raised request is back at the amount in the pod's template.
+
+    `origin` describes the increase, which a VerticalPodAutoscaler or a webhook may have made.
+    """
 
     def as_written(container: Container) -> Container:
         if container.name != origin.container:
@@ -86,7 +117,7 @@ def without_raise(origin: RequestOrigin, resource: str) -> Repair:
 
 
 def without_selector(key: str) -> Repair:
-    """Return the repair in which nothing has added this key to the nodeSelector."""
+    """Return the repair in which the pod's nodeSelector does not have this key."""
 
     def change(pod: Pod) -> Pod:
         selector = pod.spec.node_selector
@@ -99,9 +130,13 @@ def with_previous_revision(evidence: Evidence) -> Repair | None:
     """Return the repair that undoes the last change of the pod's workload; None without one."""
     owner = evidence.template_owner
     snapshot = evidence.snapshot
-    if not isinstance(owner, Workload) or not (revisions := revisions_of(owner, snapshot)):
+    if not isinstance(owner, Workload):
         return None
-    # A template that is not applied yet has no revision of its own.
+    revisions = revisions_of(owner, snapshot)
+    if not revisions:
+        return None
+    # A template that is not applied yet has no revision of its own, so the one before it is the
+    # newest revision in the cluster.
     is_applied = not evidence.planned or revisions[0].template.spec == owner.template.spec
     previous = previous_revision(owner, snapshot) if is_applied else revisions[0]
     if previous is None:
@@ -109,12 +144,21 @@ def with_previous_revision(evidence: Evidence) -> Repair | None:
     return with_template(owner.template, template_of_revision(previous), evidence)
 
 
-def with_template(own: PodTemplate, other: PodTemplate, evidence: Evidence) -> Repair | None:
-    """Return the repair that gives the pod the fields in which another template differs."""
-    if (owner := evidence.template_owner) is None or not other.spec.containers:
+def with_template(current: PodTemplate, other: PodTemplate, evidence: Evidence) -> Repair | None:
+    """Return the repair in which the pod's workload has the `other` template instead of `current`.
+
+    The pod changes only in the fields of its spec in which the two templates differ. Return None
+    if the pod has no owner with a template, or if `other` has no containers.
+    """
+    owner = evidence.template_owner
+    if owner is None or not other.spec.containers:
         return None
     admission = Admission(evidence.snapshot, Release())
-    before, after = (next_pod_of(owner, admission, template).spec for template in (own, other))
-    fields = PodSpec.__struct_fields__
-    changed = {f: getattr(after, f) for f in fields if getattr(after, f) != getattr(before, f)}
+    before = next_pod_of(owner, admission, current).spec
+    after = next_pod_of(owner, admission, other).spec
+    changed = {
+        field: getattr(after, field)
+        for field in PodSpec.__struct_fields__
+        if getattr(after, field) != getattr(before, field)
+    }
     return Repair(change_pod=lambda pod: pod.with_spec(**changed))

@@ -1,4 +1,10 @@
-"""The controllers, autoscalers and provisioners that the investigation finds at fault."""
+"""Tells a simulation which components of the real cluster are broken.
+
+A simulated rollout must not count on a new node if Karpenter keeps crashing in the real cluster. So
+the simulation asks `BrokenActors`, which looks for such failures in the snapshot. A *need* is
+something that a pod waits for, such as a node or a volume, and its *actor* is the component that
+should provide it. A *lead* is a finding about an actor, such as that its pod is not Ready.
+"""
 
 from collections.abc import Iterator, Mapping, Sequence
 from functools import cache
@@ -49,29 +55,36 @@ _MAX_PODS: Final = 5
 
 
 class BrokenActors(Actors):
-    """Finds out, when first asked, whether the actor of a need works in the real cluster."""
+    """Finds out whether the actor of a need works in the real cluster.
+
+    Each question is investigated when it is first asked, and the result is cached.
+    """
 
     def __init__(self, snapshot: Snapshot, control_plane: ControlPlane) -> None:
         self._snapshot = snapshot
-        self._plane = control_plane
-        self._findings = cache(self._investigate)
-        self._actors = cache(self._find_actor)
-        self._networks = cache(self._investigate_network)
+        self._control_plane = control_plane
+        self._cached_failures = cache(self._investigate)
+        self._cached_actor = cache(self._find_actor)
+        self._cached_network_failure = cache(self._investigate_network)
 
     def failure(self, need: Need, pod: Pod) -> ActorFailure | None:
-        family = self._alike(pod)
-        found = (
-            failure._replace(is_certain=whose in (None, family))
-            for whose, failure in self._findings(need)
+        """Return why the actor may not provide `need` to the pod; None if no failure is known."""
+        pod_key = self._similarity_key(pod)
+        # A failure is certain if the actor fails all pods, or has failed a pod like this one.
+        failures = (
+            failure._replace(is_certain=failed_key in (None, pod_key))
+            for failed_key, failure in self._cached_failures(need)
         )
-        return max(found, key=lambda each: each.is_certain, default=None)
+        return max(failures, key=lambda failure: failure.is_certain, default=None)
 
     def running_workload(self, need: Need) -> Owner | None:
-        actor = self._actors(need)
+        """Return the workload that runs the actor for `need`; None unless it has a Ready pod."""
+        actor = self._cached_actor(need)
         return _workload_of(actor) if actor.state is ActorState.READY else None
 
     def waiting_workload(self, need: Need) -> Owner | None:
-        actor = self._actors(need)
+        """Return the workload that runs the actor for `need`, if it lacks a pod on a node."""
+        actor = self._cached_actor(need)
         lacks_node = actor.pod is not None and not actor.pod.spec.node_name
         return _workload_of(actor) if lacks_node or actor.state is ActorState.NO_PODS else None
 
@@ -79,112 +92,142 @@ class BrokenActors(Actors):
         return find_actor(need, Pod(), self._cluster)
 
     def network_failure(self, node: str) -> ActorFailure | None:
-        return self._networks(node)
+        return self._cached_network_failure(node)
 
-    def _investigate_network(self, name: str) -> ActorFailure | None:
-        """Investigate the pods on a node that are newer than the last one to become Ready."""
+    def _investigate_network(self, node: str) -> ActorFailure | None:
+        """Return why new pods get no network on a node; None if no Pending pod there shows that.
+
+        Only the pods that are newer than the node's newest Ready pod count, because the network
+        still worked for that pod.
+        """
         cluster = self._cluster
-        views = cluster.nodes[name].pods if name in cluster.nodes else ()
+        views = cluster.nodes[node].pods if node in cluster.nodes else ()
         if not any(view.pod.pending for view in views):
             return None
         from kschedx.diagnosis.explain.diagnoses.kubelet.sandbox import SandboxNotCreated
         from kschedx.diagnosis.explain.investigation import leads_for
 
-        pods = sorted((view for view in views if not view.pod.spec.host_network), key=_age)
-        for view in takewhile(lambda each: not each.pod.ready, reversed(pods)):
+        # A pod with hostNetwork does not use the network plugin.
+        oldest_first = sorted(
+            (view for view in views if not view.pod.spec.host_network), key=_creation_order
+        )
+        for view in takewhile(lambda view: not view.pod.ready, reversed(oldest_first)):
             progress = StartProgress.of(view.pod, cluster.snapshot, cluster.calendar)
-            placement = Placement(name, node_known=True, progress=progress)
+            placement = Placement(node, node_known=True, progress=progress)
             evidence = Evidence(Attempt(view, ""), cluster, placement=placement)
-            if not (view.pod.pending and (diagnosis := SandboxNotCreated.recognize(evidence))):
+            diagnosis = SandboxNotCreated.recognize(evidence) if view.pod.pending else None
+            if diagnosis is None:
                 continue
-            for need in (n for n in diagnosis.needs(evidence) if n.kind is NeedKind.NETWORK):
-                for lead in leads_for(need, evidence):
-                    if lead.code == "actor-broken" and lead.certainty is Certainty.SEEN:
-                        return ActorFailure(lead.message, lead.state)
-                return ActorFailure(f"pod {view.key} gets none there", "", is_certain=False)
+            needs = diagnosis.needs(evidence)
+            network_need = next((need for need in needs if need.kind is NeedKind.NETWORK), None)
+            if network_need is None:
+                continue
+            for lead in leads_for(network_need, evidence):
+                if lead.code == "actor-broken" and lead.certainty is Certainty.SEEN:
+                    return ActorFailure(lead.message, lead.state)
+            # The network plugin is not seen to be broken, so the fault may be that of this pod.
+            return ActorFailure(f"pod {view.key} gets none there", "", is_certain=False)
         return None
 
     def doubt(self, owner: Owner) -> str:
+        """Return why a workload's real new pods may not match its template; "" if they should."""
         snapshot = self._snapshot
         kind = WORKLOADS_BY_NAME.get(owner.kind)
-        item = snapshot.get(kind, f"{owner.namespace}/{owner.name}") if kind else None
-        if item is None:
+        workload = snapshot.get(kind, f"{owner.namespace}/{owner.name}") if kind else None
+        if workload is None:
             return ""
-        pods = self._pods.get(owner, ())
-        if is_behind(item, pods, snapshot) and is_overdue(item, self._cluster):
+        pods = self._pods_by_owner.get(owner, ())
+        if is_behind(workload, pods, snapshot) and is_overdue(workload, self._cluster):
             return "its controller has not seen its latest change"
         waiting = (pod for pod in active_pods(pods) if not pod.spec.node_name)
         newest = max(waiting, key=lambda pod: pod.metadata.creation_timestamp or "", default=None)
-        if newest is not None and (added := next(self._added_to(newest), "")):
-            return f"its Pending pod {newest.name} has {added}, unlike its template"
+        if newest is not None and (addition := next(self._describe_additions(newest), "")):
+            return f"its Pending pod {newest.name} has {addition}, unlike its template"
         return ""
 
-    def _added_to(self, pod: Pod) -> Iterator[str]:
-        """Yield what a webhook or the like has added to a pod, and no simulated pod would get."""
+    def _describe_additions(self, pod: Pod) -> Iterator[str]:
+        """Yield what a real pod has, and a simulated pod from the same template would not get.
+
+        An example is "the scheduling gate x", which a webhook may have added. Yield nothing if the
+        pod may come from an older template.
+        """
         cluster = self._cluster
         owners = controller_chain(pod, self._snapshot)
         if not owners or not owners[0].template.spec.containers:
             return
+        owner = owners[0]
         # After a rollback, a StatefulSet keeps its stuck pod, and reports no rollout.
-        is_changing = isinstance(owners[0], Rollable) and (
-            owners[0].is_rolling_out or owners[0].has_ordinals
+        may_have_old_pods = isinstance(owner, Rollable) and (
+            owner.is_rolling_out or owner.has_ordinals
         )
-        if is_changing and owners[0].may_have_changed_since(pod):
+        if may_have_old_pods and owner.may_have_changed_since(pod):
             return
-        plain = next_pod_of(owners[0], Admission(self._snapshot, self._plane.server))
+
+        simulated_pod = next_pod_of(owner, Admission(self._snapshot, self._control_plane.server))
         differences = TemplateDifferences.of(pod, self._snapshot)
-        known = {*differences.generated, *placement_rules(plain)}
+        expected_rules = {*differences.generated, *placement_rules(simulated_pod)}
         for rule in differences.added:
-            if rule.kind is not RuleKind.TOLERATION and rule not in known:
+            if rule.kind is not RuleKind.TOLERATION and rule not in expected_rules:
                 yield f"the {rule.words}"
-        gates = (
-            gate for gate in pod.spec.scheduling_gates if gate not in plain.spec.scheduling_gates
-        )
-        yield from (f"the scheduling gate {gate.name}" for gate in gates)
-        if VpaUpdates.of(pod).autoscaler:  # its present recommendation counts
+        for gate in pod.spec.scheduling_gates:
+            if gate not in simulated_pod.spec.scheduling_gates:
+                yield f"the scheduling gate {gate.name}"
+
+        # A new pod gets the VerticalPodAutoscaler's present recommendation, not these requests.
+        if VpaUpdates.of(pod).autoscaler:
             return
-        wanted = cluster.view(plain).spec_requests
-        for name, amount in cluster.view(pod).spec_requests.items():
-            if amount > wanted.get(name, 0):
-                yield f"a request of {show(name, amount)} {name}"
+        expected_requests = cluster.view(simulated_pod).spec_requests
+        for resource, amount in cluster.view(pod).spec_requests.items():
+            if amount > expected_requests.get(resource, 0):
+                yield f"a request of {show(resource, amount)} {resource}"
 
     @cached_property
-    def _pods(self) -> Mapping[Owner | None, Sequence[Pod]]:
+    def _pods_by_owner(self) -> Mapping[Owner | None, Sequence[Pod]]:
         return pods_by_owner(self._snapshot)
 
-    def _alike(self, pod: Pod) -> object:
-        """Return a key for the pods that ask an actor for the same. Others may fare better."""
-        skews = [rule.max_skew for rule in pod.spec.topology_spread_constraints if is_hard(rule)]
-        return self._family(pod), pod.spec.node_selector, skews
+    def _similarity_key(self, pod: Pod) -> object:
+        """Return a key that is equal for pods that ask an actor for the same thing.
 
-    def _family(self, pod: Pod) -> object:
+        These pods share their workload, their nodeSelector and the maxSkew of their required spread
+        constraints. An actor that fails them may still serve a pod with another key.
+        """
+        skews = [rule.max_skew for rule in pod.spec.topology_spread_constraints if is_hard(rule)]
+        return self._workload_key(pod), pod.spec.node_selector, skews
+
+    def _workload_key(self, pod: Pod) -> object:
+        """Return a key for the pod's top controller, or for the pod itself if it has none."""
         top = top_controller_of(pod, self._snapshot)
         return (pod.namespace, top.kind, top.name) if top else pod.key
 
     @cached_property
     def _cluster(self) -> ClusterView:
-        return self._plane.initial_state(self._snapshot).cluster
+        return self._control_plane.initial_state(self._snapshot).cluster
 
     @cached_property
-    def _waiting(self) -> list[Evidence]:
-        """The evidence about one Pending pod of each workload."""
+    def _pending_examples(self) -> list[Evidence]:
+        """The evidence about one Pending pod of each workload, for the oldest few workloads."""
         cluster = self._cluster
-        families = dict[object, list[PodView]]()
-        for view in sorted(cluster.waiting.values(), key=_age):
-            if self._plane.scheduler.serves(view):
-                families.setdefault(self._family(view.pod), []).append(view)
-        autoscaling = self._plane.autoscaling
-        replay = autoscaling.of(cluster).answer if autoscaling and families else None
-        found = []
-        for views in islice(families.values(), _MAX_WORKLOADS):
-            # Only a pod for which the replay adds a node can show that the autoscaler does not.
-            served = (each for each in views[:_MAX_PODS] if replay and replay(each.pod).adds)
-            attempt = self._plane.scheduler.attempt(next(served, views[0]), cluster)
-            found.append(Evidence(attempt, cluster, replay_autoscaler=replay))
-        return found
+        pods_by_workload = dict[object, list[PodView]]()
+        for view in sorted(cluster.waiting.values(), key=_creation_order):
+            if self._control_plane.scheduler.serves(view):
+                pods_by_workload.setdefault(self._workload_key(view.pod), []).append(view)
+        autoscaling = self._control_plane.autoscaling
+        replay = autoscaling.of(cluster).answer if autoscaling and pods_by_workload else None
+        examples = []
+        for views in islice(pods_by_workload.values(), _MAX_WORKLOADS):
+            # Prefer a pod for which the replayed autoscaler adds a node. Only such a pod can show
+            # that the real autoscaler does not act as the replay predicts.
+            with_new_node = (view for view in views[:_MAX_PODS] if replay and replay(view.pod).adds)
+            attempt = self._control_plane.scheduler.attempt(next(with_new_node, views[0]), cluster)
+            examples.append(Evidence(attempt, cluster, replay_autoscaler=replay))
+        return examples
 
     def _investigate(self, need: Need) -> list[tuple[object, ActorFailure]]:
-        """Return pairs of a workload that the actor fails and the reason. None stands for all."""
+        """Return the failures of the actor for `need`, each with the pods that it concerns.
+
+        In each pair, the first item is the `_similarity_key` of the pods that the actor has failed,
+        or None if it fails all pods.
+        """
         from kschedx.diagnosis.explain.diagnoses.table import diagnose
         from kschedx.diagnosis.explain.investigation import leads_for
 
@@ -192,33 +235,49 @@ class BrokenActors(Actors):
             leads = leads_for(need, evidence)
             return [ActorFailure(lead.message, lead.state) for lead in leads if lead.in_headline]
 
+        # Ask on behalf of an empty pod first. A failure that shows even then concerns every pod.
         cluster = self._cluster
-        anybody = Evidence(Attempt(cluster.view(Pod()), ""), cluster, replayed=False)
-        if broken := failures_of(need, anybody):
-            return [(None, failure) for failure in broken]
-        found: list[tuple[object, ActorFailure]] = []
-        for evidence in self._waiting:
-            needs = (*diagnose(evidence).needs(evidence), *general_needs(evidence))
-            same = (other for other in needs if (other.kind, other.name) == (need.kind, need.name))
-            failures = [failure for other in same for failure in failures_of(other, evidence)]
-            answer = evidence.scale_up if need.kind is NeedKind.NODE else None
-            if answer and answer.autoscaler == need.name and answer.event:
-                replay = evidence.replay_autoscaler
-                forecast = replay(evidence.pod) if replay and not answer.event.adds else None
-                # A node that is starting may be for other pods than those that the replay picks.
-                is_refused = (
-                    forecast and forecast.adds and forecast.node and not forecast.node.starting
-                )
-                if answer.retries or is_refused:
-                    failures.append(ActorFailure(answer.headline, answer.event.message))
-            found += [(self._alike(evidence.pod), failure) for failure in failures]
-        return found
+        empty_pod_evidence = Evidence(Attempt(cluster.view(Pod()), ""), cluster, replayed=False)
+        if general_failures := failures_of(need, empty_pod_evidence):
+            return [(None, failure) for failure in general_failures]
+
+        # Otherwise, see how the actor treats the Pending pods that have the same need.
+        findings: list[tuple[object, ActorFailure]] = []
+        for evidence in self._pending_examples:
+            failures: list[ActorFailure] = []
+            for pod_need in (*diagnose(evidence).needs(evidence), *general_needs(evidence)):
+                if (pod_need.kind, pod_need.name) == (need.kind, need.name):
+                    failures += failures_of(pod_need, evidence)
+            if scale_up_failure := _scale_up_failure(need, evidence):
+                failures.append(scale_up_failure)
+            findings += [(self._similarity_key(evidence.pod), failure) for failure in failures]
+        return findings
 
 
-def _age(view: PodView) -> tuple[str, str]:
+def _scale_up_failure(need: Need, evidence: Evidence) -> ActorFailure | None:
+    """Return a failure if the autoscaler that `need` names has an event that shows one.
+
+    The autoscaler has either failed and tries again, or declines a pod for which its replay adds a
+    node. Return None otherwise, and if `need` is not for a node.
+    """
+    scale_up = evidence.scale_up if need.kind is NeedKind.NODE else None
+    if scale_up is None or scale_up.autoscaler != need.name or scale_up.event is None:
+        return None
+    replay = evidence.replay_autoscaler
+    forecast = replay(evidence.pod) if replay and not scale_up.event.adds else None
+    # A node that is starting may be for other pods than those that the replay picks.
+    is_refused = forecast and forecast.adds and forecast.node and not forecast.node.starting
+    if scale_up.retries or is_refused:
+        return ActorFailure(scale_up.headline, scale_up.event.message)
+    return None
+
+
+def _creation_order(view: PodView) -> tuple[str, str]:
+    """Return a sort key that puts the oldest pod first."""
     return view.pod.metadata.creation_timestamp or "", view.key
 
 
 def _workload_of(actor: Actor) -> Owner | None:
-    item = actor.program.workload if actor.program else None
-    return Owner.of(item) if item else None
+    """Return the workload, such as a DaemonSet, that runs the actor; None if none was found."""
+    workload = actor.program.workload if actor.program else None
+    return Owner.of(workload) if workload else None

@@ -1,4 +1,10 @@
-"""The input for diagnosing one pod: simulation results, and what the cluster reports."""
+"""Collects everything that is known about one pod, as the input for its diagnosis.
+
+To answer "why is this pod Pending?", kschedx *replays* the scheduler: it computes what the real one
+would decide now, and why. An `Evidence` holds that attempt, and derives further facts on demand,
+such as what the autoscaler would do. Most diagnoses read its *funnel*, which groups the nodes by
+their main reason to reject the pod, for example 3 for a taint and 2 for too little cpu.
+"""
 
 from __future__ import annotations
 
@@ -71,14 +77,16 @@ if TYPE_CHECKING:
     from kschedx.replay.autoscalers.autoscaler import Autoscaler
 
 C = TypeVar("C", bound=Cause)
-_GETS_ROOM: Final = (Situation.PREEMPTION_WILL_HELP, Situation.WAITING_FOR_TERMINATING)
-_MAY_CHANGE: Final = frozenset(
+_ROOM_IS_BEING_FREED: Final = (Situation.PREEMPTION_WILL_HELP, Situation.WAITING_FOR_TERMINATING)
+"""The situations in which other pods are about to leave, and make room for the pod."""
+_WAITING_MAY_HELP: Final = frozenset(
     {*LACKS_A_NODE, Situation.PREEMPTION_WILL_HELP, Situation.WAITING_FOR_TERMINATING}
 )
+"""The situations in which a simulation of waiting is worthwhile, as the pod may get a node."""
 
 
 class Subject(Record):
-    """A workload or any other object that is asked about, with its pods."""
+    """A workload or other object that the user asks about, with its pods and their state."""
 
     item: Object
     pods: Sequence[Pod]
@@ -95,9 +103,13 @@ class Evidence(Record, dict=True):
     attempt: Attempt
     cluster: ClusterView
     what_if: WhatIf = NOTHING
+    """Whether the pod would fit without certain other pods, such as the terminating ones."""
     placement: Placement | None = None
+    """The pod's state on its node; None if the pod still needs a node."""
     nomination: Nomination | None = None
+    """The pod's nominated node, and what it waits for there; None if it has no such node."""
     also_blocked: AlsoBlocked | None = None
+    """For a pod that is rejected before any node is checked, what would block it after that."""
     if_tried: Evidence | None = None
     """For a pod that the scheduler skips, such as a gated one, the results if it were tried."""
     reason_if_tried: str = ""
@@ -105,17 +117,17 @@ class Evidence(Record, dict=True):
     replay_autoscaler: ReplayAutoscaler | None = None
     """The function that simulates the cluster's autoscaler for a pod; None if there is none."""
     autoscaler: Autoscaler | None = None
-    """The autoscaler behind `replay_autoscaler`; None unless the answer is about this pod."""
+    """The autoscaler behind `replay_autoscaler`; None unless `is_featured` is set."""
     waiting: WaitingSimulations | None = None
-    """What simulates waiting for the pod's workload; None if nothing does."""
+    """The simulator of what happens to the pod's workload if nobody acts; None without one."""
     is_featured: bool = False
-    """Whether the answer is about this pod, which then gets simulations of its own."""
+    """Whether the answer explains this pod in full. The pod then gets simulations of its own."""
     ignores_autoscaler: bool = False
     """Whether the user has asked to leave the autoscaler out."""
     replayed: bool = True
     """Whether scheduling was simulated. False if the snapshot lacks the nodes."""
     gap: Gap | None = None
-    """Why nothing counts as replayed although there are nodes; None unless fields are unknown."""
+    """The fields that the input lacks for a replay, as pasted text may; None if it lacks none."""
     before: ClusterView | None = None
     """The cluster as it is now, if `cluster` is the end of a simulated change."""
     planned: bool = False
@@ -129,7 +141,7 @@ class Evidence(Record, dict=True):
 
     @property
     def exists(self) -> bool:
-        """Whether the pod is in the cluster, so that a fix may have to recreate it."""
+        """Whether the pod exists in the cluster, and not only in a manifest or a simulation."""
         return bool(self.pod.metadata.uid) and not self.planned
 
     @property
@@ -142,10 +154,12 @@ class Evidence(Record, dict=True):
 
     @property
     def progress(self) -> StartProgress | None:
+        """How far the kubelet has got in starting the pod; None unless it is Pending on a node."""
         return self.placement.progress if self.placement is not None else None
 
     @property
     def template_owner(self) -> Templated | None:
+        """The owner, such as a Deployment, whose template the pod comes from; None without one."""
         return template_owner(self.pod, self.snapshot)
 
     @cached_property
@@ -160,8 +174,8 @@ class Evidence(Record, dict=True):
             return Situation.NOT_CHECKED
         attempt = self.attempt
         cluster = self.cluster
-        found = classify_attempt(attempt, cluster, self.placement, self.nomination)
-        return found or classify_unschedulable(attempt, cluster, self.preemption, self.what_if)
+        situation = classify_attempt(attempt, cluster, self.placement, self.nomination)
+        return situation or classify_unschedulable(attempt, cluster, self.preemption, self.what_if)
 
     @property
     def oversized_resources(self) -> frozenset[str]:
@@ -176,37 +190,44 @@ class Evidence(Record, dict=True):
 
     @cached_property
     def target_pools(self) -> TargetPools:
+        """The node pools that the pod is meant for, going by its selectors and tolerations."""
         return TargetPools(self.pod, self.cluster)
 
     @cached_property
     def _scope(self) -> tuple[str, bool]:
-        """The `node_scope_text`, and whether it names the value of a label."""
+        """The pair of `node_scope_text` and `scope_has_label_value`."""
         funnel = self.funnel
         target_pools = self.target_pools
-        nodes = {*funnel.remaining_nodes, *funnel.unavailable}
-        pools = target_pools.describe_nodes(nodes)
-        named = target_pools.all_pools.containing(nodes) if pools else []
-        by_label = any("=" in pool.name for pool in named)  # such as dedicated=data
-        if pools and nodes == {n for pool in named for n in pool.nodes}:
-            return f" of {pools}", by_label
-        if (
+        usable_nodes = {*funnel.remaining_nodes, *funnel.unavailable}
+        pools_text = target_pools.describe_nodes(usable_nodes)
+        pools = target_pools.all_pools.containing(usable_nodes) if pools_text else []
+        is_named_by_label = any("=" in pool.name for pool in pools)  # such as dedicated=data
+
+        # The pod may use whole pools: " of pool general".
+        if pools_text and usable_nodes == {node for pool in pools for node in pool.nodes}:
+            return f" of {pools_text}", is_named_by_label
+
+        # The pod may use exactly the nodes that have one label: " with disk=ssd".
+        is_limited_by_selector = (
             target_pools.prefers_pool_names
             and funnel.excluded
-            and nodes == target_pools.access.selected
-        ):
-            for key, values in (
-                target_pools.selectors.items() if len(target_pools.selectors) == 1 else ()
-            ):
-                label = f"{key}={join_few_names(values, 'or')}" if any(values) else key
-                return f" with {label}", any(values)
+            and usable_nodes == target_pools.access.selected
+        )
+        if is_limited_by_selector and len(target_pools.selectors) == 1:
+            [(key, values)] = target_pools.selectors.items()
+            label = f"{key}={join_few_names(values, 'or')}" if any(values) else key
+            return f" with {label}", any(values)
+
         may_use = " that it may use" if funnel.excluded else ""
-        return f" of {pools}{may_use}" if pools else may_use, by_label
+        text = f" of {pools_text}{may_use}" if pools_text else may_use
+        return text, is_named_by_label
 
     @property
     def node_scope_text(self) -> str:
-        """The words after "node" that mean the nodes which the pod may use, with a leading space.
+        """The words to put after "node" to say which nodes the pod may use, with a leading space.
 
-        Examples are " of pool general" and " that it may use". They are empty for all nodes.
+        Examples are " of pool general" and " that it may use". The text is empty if no node is
+        ruled out and no pool needs naming.
         """
         return self._scope[0]
 
@@ -227,18 +248,27 @@ class Evidence(Record, dict=True):
 
     @property
     def left(self) -> tuple[RejectionGroup, ...]:
-        """The nodes that reject the pod although it may use them; empty if it gets a node."""
+        """The groups of nodes that the diagnosis is about; empty if the pod gets a node.
+
+        These nodes reject the pod although no permanent cause, such as a label or a taint, rules
+        them out. If every node has a permanent cause, they are those that pass the most checks.
+        """
         return () if self.attempt.winners else self.funnel.left
 
     def only_left(self, kind: type[C]) -> dict[str, C]:
-        """Return each node's main cause, if all in `left` have one of this type; otherwise {}."""
+        """Return the main cause on each node in `left`, by node name, if all have the type `kind`.
+
+        The result is empty if any of these nodes has a main cause of another type.
+        """
         return self.funnel.common_causes(kind, self.left)
 
     @cached_property
     def _funnel_and_shortage(self) -> tuple[Funnel, Shortage | None]:
-        """The funnel and the shortage.
+        """The funnel and the shortage, which depend on each other.
 
-        A node that lacks several resources counts for the scarcest.
+        The shortage is computed from a funnel. But the funnel should count a node that lacks
+        several resources under the scarcest one, which only the shortage knows. So both are
+        computed a second time if that makes a difference.
         """
         recoverable = self.what_if.recoverable
         funnel = funnel_of(self.attempt, self.target_pools, recoverable)
@@ -253,8 +283,8 @@ class Evidence(Record, dict=True):
     @property
     def has_no_events(self) -> bool:
         """Whether the pod's events were read, and there are none."""
-        read = self.snapshot.read(Event, self.pod.namespace)
-        return read and not events_of(self.snapshot, self.pod)
+        were_read = self.snapshot.read(Event, self.pod.namespace)
+        return were_read and not events_of(self.snapshot, self.pod)
 
     @cached_property
     def causes(self) -> Causes:
@@ -262,23 +292,32 @@ class Evidence(Record, dict=True):
         return Causes(self.attempt)
 
     def nodes_failing(self, requirement: FailedRequirement) -> Set[str]:
-        """Return the nodes known to fail a rule for labels, also those that the pod may not use."""
-        return self._nodes_failing.get(requirement[:3], frozenset())
+        """Return the nodes that are known to fail one requirement of the pod's node selector.
+
+        This includes nodes that the pod could not use anyway.
+        """
+        rule = requirement.key, requirement.operator, requirement.values
+        return self._nodes_by_failed_rule.get(rule, frozenset())
 
     @cached_property
-    def _nodes_failing(self) -> dict[Hashable, set[str]]:
-        found: dict[Hashable, set[str]] = {}
+    def _nodes_by_failed_rule(self) -> dict[Hashable, set[str]]:
+        """The nodes that fail each requirement, by its (key, operator, values)."""
+        nodes_by_rule: dict[Hashable, set[str]] = {}
         for group in self.attempt.grouped.alike:
             for cause in group.like.causes:
-                for failure in cause.failed if isinstance(cause, NodeAffinityMismatch) else ():
-                    found.setdefault(failure[:3], set()).update(group.causes)
-        return found
+                if not isinstance(cause, NodeAffinityMismatch):
+                    continue
+                for failure in cause.failed:
+                    rule = failure.key, failure.operator, failure.values
+                    # `group.causes` is keyed by the names of the group's nodes.
+                    nodes_by_rule.setdefault(rule, set()).update(group.causes)
+        return nodes_by_rule
 
     @cached_property
     def template_differences(self) -> TemplateDifferences:
         """The placement rules in which the pod differs from its template or custom resource."""
-        found = TemplateDifferences.of(self.pod, self.snapshot)
-        return with_resource(found, self.pod, self.snapshot) if self.exists else found
+        differences = TemplateDifferences.of(self.pod, self.snapshot)
+        return with_resource(differences, self.pod, self.snapshot) if self.exists else differences
 
     @cached_property
     def scale_up(self) -> ScaleUpReport | None:
@@ -287,26 +326,29 @@ class Evidence(Record, dict=True):
             return None
         forecast = self.replay_autoscaler(self.pod) if self.replay_autoscaler else None
         if self.situation is Situation.REJECTED_BEFORE_NODES:
-            # It lacks more than a node.
+            # The pod lacks more than a node, such as a bound claim. So the autoscaler is worth
+            # mentioning only if it would add a node.
             return ScaleUpReport(forecast) if forecast and forecast.node else None
         return with_events(forecast, self.target_pools, self.waited_seconds)
 
     @cached_property
     def waiting_outcome(self) -> Outcome | None:
         """How far the pod's workload gets if nobody acts; None if that was not simulated."""
-        if self.waiting is None or self.situation not in _MAY_CHANGE:
+        if self.waiting is None or self.situation not in _WAITING_MAY_HELP:
             return None
         if self.is_featured:
             outcome = self.waiting.of(self.pod)
-        elif self.situation in _GETS_ROOM or self.gets_new_node:
+        elif self.situation in _ROOM_IS_BEING_FREED or self.gets_new_node:
             outcome = self.waiting.among_all(self.pod)
         else:
             return None
-        # An autoscaler may report a node of which the simulation knows nothing.
-        return None if self.gets_new_node and outcome and not outcome.best.placed else outcome
+        if self.gets_new_node and outcome and not outcome.best.placed:
+            return None  # the autoscaler reports a node of which the simulation knows nothing
+        return outcome
 
     @property
     def gets_new_node(self) -> bool:
+        """Whether an autoscaler would add a node for the pod, or is adding one."""
         return self.scale_up is not None and bool(self.scale_up.adds)
 
     @property
@@ -323,7 +365,10 @@ class Evidence(Record, dict=True):
 
     @cached_property
     def recorded(self) -> RecordedMessage | None:
-        """The real scheduler's message, with what the nodes in the input say about its reasons."""
+        """The real scheduler's message in the pod's status; None if the pod has none.
+
+        The result also says whether all cordoned nodes belong to the control plane.
+        """
         recorded = recorded_message(self.pod)
         if recorded is None:
             return None
@@ -338,6 +383,7 @@ class Evidence(Record, dict=True):
 
     @cached_property
     def _units(self) -> dict[str, Unit]:
+        """The cache of `unit`, by resource name."""
         return {}
 
     def unit(self, resource: str) -> Unit:
@@ -355,9 +401,13 @@ class Evidence(Record, dict=True):
         These are the allocatable and free amounts of the node that is closest to fitting, and the
         allocatable amount of the largest node.
         """
-        short = self.attempt.grouped.insufficient.get(resource, {})
-        causes = [short[node] for node in self.funnel.remaining_nodes if node in short]
-        causes = causes or [short[node] for node in self.attempt.traces if node in short]
+        cause_by_node = self.attempt.grouped.insufficient.get(resource, {})
+        causes = [
+            cause_by_node[node] for node in self.funnel.remaining_nodes if node in cause_by_node
+        ]
+        causes = causes or [
+            cause_by_node[node] for node in self.attempt.traces if node in cause_by_node
+        ]
         if not causes:
             return ()
         closest = min(causes, key=InsufficientResource.short_by)
@@ -373,20 +423,27 @@ class Evidence(Record, dict=True):
 
     @cached_property
     def waited_seconds(self) -> int | None:
-        """The seconds for which the cluster has had this pod at least; None if that is unknown."""
+        """A lower bound on the pod's age in seconds; None if that is unknown.
+
+        It is also None if the pod does not exist yet, or if `--with` or `--without` has changed the
+        cluster.
+        """
         is_real = self.exists and not self.snapshot.has_what_if_changes
         return self.seconds_since(self.pod.metadata.creation_timestamp) if is_real else None
 
     def lasted(self, objects: Iterable[Object]) -> int | None:
-        """Return the seconds for which the pod and all of these objects have existed together."""
+        """Return the seconds for which the pod and all of these objects have existed together.
+
+        Return None if the pod's age is unknown. Objects of unknown age are ignored.
+        """
         ages = (self.seconds_since(item.metadata.creation_timestamp) for item in objects)
-        return self.waited_seconds and min(
-            [self.waited_seconds, *(age for age in ages if age is not None)]
-        )
+        if not self.waited_seconds:
+            return self.waited_seconds
+        return min([self.waited_seconds, *(age for age in ages if age is not None)])
 
     @cached_property
     def actor(self) -> Callable[[Need], Actor]:
-        """The function that finds out who should provide one of the pod's needs."""
+        """A cached function that finds the component that should provide what the pod waits for."""
         return cache(partial(find_actor, asker=self.pod, cluster=self.cluster))
 
     @property
@@ -399,16 +456,18 @@ class Evidence(Record, dict=True):
         return relative_name(key, self.pod.namespace)
 
     def names(self, keys: Iterable[str], last: str = "and") -> str:
+        """Return shortened keys as a list such as "a, b and c", with `last` in place of "and"."""
         return join_few_names([self.name(key) for key in keys], last)
 
     @property
     def own_workload(self) -> str:
+        """The workload of the pod that is explained, such as "Deployment web"."""
         return self.workload_of(self.pod)
 
     def workload_of(self, pod: Pod) -> str:
         """Return a pod's workload, such as "Deployment web", or "pod NAME" for a bare pod."""
         if pod.name == UNNAMED and pod.metadata.controller is None:
-            return "the pod"
+            return "the pod"  # the input does not show the pod's name
         return workload_name(pod, self.snapshot, self.pod.namespace)
 
 
@@ -427,7 +486,11 @@ def workload_evidence(
     replay_pod: Callable[[Pod], Evidence] | None,
     subject: Subject | None = None,
 ) -> Evidence:
-    """Return the evidence about a workload, or about any other `subject`. Nothing is replayed."""
+    """Return the evidence about a workload as a whole. The scheduler is not replayed.
+
+    If `item` is not a workload, the caller must describe it in `subject`. `replay_pod` lets the
+    investigation replay any pod that it comes across.
+    """
     snapshot = cluster.snapshot
     if subject is None:
         assert isinstance(item, Workload)

@@ -1,4 +1,10 @@
-"""The reason, the rows and the outlook for each cause that keeps a gang of pods from starting."""
+"""Puts into words why Volcano does not start a gang of pods.
+
+A *gang* is the pods of a PodGroup, which start together or not at all. Each cause becomes a
+`GangReason`: a clause for the headline, such as "queue q1 has too few GPUs left to admit it",
+labelled rows with the numbers, and an *outlook*, which says what happens if nobody acts. The
+outlook `STAYS` means "It will not fix itself."
+"""
 
 from __future__ import annotations
 
@@ -20,17 +26,19 @@ from kschedx.replay.engine.causes.room import InsufficientResource
 
 CONSEQUENCES: Final = (queues.GroupIncomplete, queues.GroupNotAdmitted, queues.OtherMemberFailed)
 """Causes that are only symptoms of another problem in the PodGroup, such as a failed member."""
-_QUEUE_HAS_ROOM: Final = waiting_outlook("its queue has room for the whole gang")
+_UNTIL_QUEUE_HAS_ROOM: Final = waiting_outlook("its queue has room for the whole gang")
 _MAX_OTHER_CAUSES: Final = 2
+"""The maximum number of rows on why further groups of nodes reject a pod."""
 
 
 class GangReason(Record):
-    """One reason why a gang of pods does not start, as a card shows it."""
+    """One reason why a gang of pods does not start, in the words of the answer."""
 
     reason: str
-    """A short clause for the verdict, such as "its queue q1 does not exist"."""
+    """A short clause for the headline, such as "its queue q1 does not exist"."""
     rows: tuple[Row, ...] = ()
     outlook: Outlook | None = None
+    """What happens if nobody acts; None if that is not known."""
     reason_in_queue: str = ""
     """`reason` for a sentence that has named the queue already; empty if it is the same."""
 
@@ -38,95 +46,115 @@ class GangReason(Record):
     def of_queue(
         cls, queue: str, state: str, rows: tuple[Row, ...], outlook: Outlook
     ) -> GangReason:
+        """Return a reason about a queue. `state` is a predicate, such as "has too few GPUs"."""
         return cls(f"queue {queue} {state}", rows, outlook, f"the queue {state}")
 
 
 def wording_of(cause: Cause, pod: str = "the pod", placed: int = 0) -> GangReason:
-    """Return the wording of a cause.
+    """Return the reason, the rows and the outlook for a cause that is not about a single node.
 
-    `pod` is how it refers to the blocked pod, and `placed` the number of pods placed before it.
+    `pod` is the name by which the text refers to the blocked pod. `placed` is the number of the
+    gang's pods that were placed before it.
     """
-    return _of_shortage(cause, pod, placed) or _of_queue(cause) or _of_members(cause, pod)
+    return (
+        _shortage_reason(cause, pod, placed) or _queue_reason(cause) or _member_reason(cause, pod)
+    )
 
 
 def no_node_wording(pod: str, evidence: Evidence) -> GangReason:
-    """Return why one pod of a gang fits no node.
+    """Return why one pod of a gang fits no node. `pod` is the name to use for it in the text.
 
-    Its outlook is never STAYS, because no autoscaler is simulated for a gang.
+    The outlook is never STAYS, because no autoscaler is simulated for a gang.
     """
+    # The groups of nodes are ordered by how far they get: the last one passes the most checks.
     groups = evidence.funnel.groups
-    by_node = evidence.causes.by_node
-    short = evidence.funnel.causes(InsufficientResource, evidence.funnel.left)
-    if not short or groups[-1].stage is not FunnelStage.CAPACITY:
-        *others, last = groups
+    causes_by_node = evidence.causes.by_node
+    shortage_by_node = evidence.funnel.causes(InsufficientResource, evidence.funnel.left)
+    if not shortage_by_node or groups[-1].stage is not FunnelStage.CAPACITY:
+        *other_groups, closest = groups
         reason = (
-            f"{pod} fits no node, as {join_few_names(last.nodes)} "
-            f"{describe_rejection(last, evidence)}"
+            f"{pod} fits no node, as {join_few_names(closest.nodes)} "
+            f"{describe_rejection(closest, evidence)}"
         )
-        outlook = None if last.stage.permanent else waiting_outlook(f"a node can take {pod}")
-        return GangReason(reason, tuple(_node_rows(others, evidence)), outlook)
+        outlook = None if closest.stage.permanent else waiting_outlook(f"a node can take {pod}")
+        return GangReason(reason, tuple(_node_rows(other_groups, evidence)), outlook)
 
-    def distance(node: str) -> tuple[bool, int, float]:
-        lacking = [each for each in by_node[node] if isinstance(each, InsufficientResource)]
-        too_small = any(each.requested > each.allocatable for each in lacking)
-        return too_small, len(by_node[node]), short[node].short_by() / max(1, short[node].requested)
+    def is_too_small(node: str) -> bool:
+        return any(
+            isinstance(cause, InsufficientResource) and cause.requested > cause.allocatable
+            for cause in causes_by_node[node]
+        )
 
-    node = min(short, key=distance)
-    cause = short[node]
-    others = [group for group in groups if node not in group.causes]
+    def distance_from_fitting(node: str) -> tuple[bool, int, float]:
+        shortage = shortage_by_node[node]
+        missing_share = shortage.short_by() / max(1, shortage.requested)
+        return is_too_small(node), len(causes_by_node[node]), missing_share
+
+    node = min(shortage_by_node, key=distance_from_fitting)
+    cause = shortage_by_node[node]
+    other_groups = [group for group in groups if node not in group.causes]
     unit = evidence.unit(cause.resource)
-    usable = " that it may use" if others else ""
+    usable = " that it may use" if other_groups else ""
     free = unit.amount(max(0, cause.allocatable - cause.used))
     rows = (
         Row(Label.NEEDS, f"{unit.amount(cause.requested, needed=True)} for {pod}"),
         Row(Label.FREE, f"{free} would be left for it on {node}, which comes closest"),
-        *_node_rows(others, evidence),
+        *_node_rows(other_groups, evidence),
     )
     reason = f"no node{usable} has enough free {unit.noun} for {pod}"
-    if any(not group.stage.permanent for group in others):
+    if any(not group.stage.permanent for group in other_groups):
+        # Other nodes that the pod may use have another main cause, so "no node" may be untrue.
         reason = f"{pod} finds too {'few' if unit.is_gpu else 'little'} free {unit.noun}"
-    has_room = waiting_outlook("the nodes have room for the whole gang")
-    return GangReason(reason, rows, None if distance(node)[0] else has_room)
+    until_room = waiting_outlook("the nodes have room for the whole gang")
+    return GangReason(reason, rows, None if is_too_small(node) else until_room)
 
 
 def _node_rows(groups: Sequence[RejectionGroup], evidence: Evidence) -> Iterator[Row]:
+    """Yield why the last few of these groups of nodes reject the pod."""
     for group in groups[-_MAX_OTHER_CAUSES:]:
         text = f"{evidence.nodes_in_words(group.nodes)} {describe_rejection(group, evidence)}"
         yield Row(Label.NODES, text, is_replayed=True)
 
 
-def _of_shortage(cause: Cause, pod: str, placed: int) -> GangReason | None:
-    with_gang = f"would be taken, counting {format_count(placed, 'pod')} of this gang"
-    taken = with_gang if placed else "taken"
+def _shortage_reason(cause: Cause, pod: str, placed: int) -> GangReason | None:
+    """Describe a lack of resources in a queue or in the whole cluster; None for other causes."""
+    taken = "taken"
+    if placed:
+        taken = f"would be taken, counting {format_count(placed, 'pod')} of this gang"
     match cause:
         case queues.QueueFull(queue=queue, shortages=shortages):
-            state = f"has {_too_little(shortages)} left to admit it"
-            rows = _needs(shortages, "the gang"), Row(Label.QUOTA, f"{_use(shortages)} taken")
-            is_too_large = any(each.asked > each.limit for each in shortages)
+            state = f"has {_describe_lack(shortages)} left to admit it"
+            rows = (
+                _needs_row(shortages, "the gang"),
+                Row(Label.QUOTA, f"{_describe_usage(shortages)} taken"),
+            )
+            # A gang that asks for more than the limit would not even fit the empty queue.
+            is_too_large = any(shortage.asked > shortage.limit for shortage in shortages)
             return GangReason.of_queue(
-                queue, state, rows, STAYS if is_too_large else _QUEUE_HAS_ROOM
+                queue, state, rows, STAYS if is_too_large else _UNTIL_QUEUE_HAS_ROOM
             )
         case queues.ClusterOvercommitted(shortages=shortages):
-            reason = f"the cluster has {_too_little(shortages)} left to admit it"
+            reason = f"the cluster has {_describe_lack(shortages)} left to admit it"
             return GangReason(
-                reason, tuple(_overcommitted(shortages)), waiting_outlook("other gangs end")
+                reason, tuple(_overcommit_rows(shortages)), waiting_outlook("other gangs end")
             )
         case queues.BeyondDeserved(queue=queue, shortages=shortages):
             limit = "limit for" if cause.at_most else "fair share of"
-            state = f"would exceed its {limit} {_nouns(shortages)}"
-            quota = Row(Label.QUOTA, f"{_use(shortages)} {taken}")
+            state = f"would exceed its {limit} {_name_resources(shortages)}"
+            quota = Row(Label.QUOTA, f"{_describe_usage(shortages)} {taken}")
             return GangReason.of_queue(
-                queue, state, (_needs(shortages, pod), quota), _QUEUE_HAS_ROOM
+                queue, state, (_needs_row(shortages, pod), quota), _UNTIL_QUEUE_HAS_ROOM
             )
         case queues.ClusterFull(shortages=shortages):
-            reason = f"the cluster has {_too_little(shortages, 'free ')}"
-            nodes = Row(Label.NODES, f"in all, {_use(shortages)} {taken}")
+            reason = f"the cluster has {_describe_lack(shortages, 'free ')}"
+            nodes = Row(Label.NODES, f"in all, {_describe_usage(shortages)} {taken}")
             outlook = waiting_outlook("the cluster has room for the whole gang")
-            return GangReason(reason, (_needs(shortages, pod), nodes), outlook)
+            return GangReason(reason, (_needs_row(shortages, pod), nodes), outlook)
     return None
 
 
-def _of_queue(cause: Cause) -> GangReason | None:
+def _queue_reason(cause: Cause) -> GangReason | None:
+    """Describe a missing, closed or overused queue, or a missing PodGroup; else return None."""
     match cause:
         case queues.QueueMissing(queue=queue):
             return GangReason(f"its queue {queue} does not exist", outlook=STAYS)
@@ -135,7 +163,7 @@ def _of_queue(cause: Cause) -> GangReason | None:
             return GangReason(f"its queue {queue} is {state or 'not open'}", outlook=outlook)
         case queues.QueueOverused(queue=queue):
             state = "already has its share of every resource"
-            return GangReason.of_queue(queue, state, (), _QUEUE_HAS_ROOM)
+            return GangReason.of_queue(queue, state, (), _UNTIL_QUEUE_HAS_ROOM)
         case queues.GroupMissing(group=""):
             outlook = waiting_outlook(
                 "Volcano's controller creates one, which takes seconds if it runs"
@@ -146,7 +174,8 @@ def _of_queue(cause: Cause) -> GangReason | None:
     return None
 
 
-def _of_members(cause: Cause, pod: str) -> GangReason:
+def _member_reason(cause: Cause, pod: str) -> GangReason:
+    """Describe a cause that concerns the gang's pods. Any other cause gets its own general text."""
     match cause:
         case queues.TooFewPods(pods=pods, needed=needed, role=role):
             who = f"task {role}" if role else "the gang"
@@ -162,40 +191,48 @@ def _of_members(cause: Cause, pod: str) -> GangReason:
         case queues.RoomNotFreeYet(node=node):
             reason = f"it needs the room of pods that are leaving {node}"
             return GangReason(reason, outlook=waiting_outlook("those pods have terminated"))
-    first, *more = cause.clauses()
-    return GangReason(first, tuple(Row(Label.WHY, clause) for clause in more))
+    first_clause, *further_clauses = cause.clauses()
+    return GangReason(first_clause, tuple(Row(Label.WHY, clause) for clause in further_clauses))
 
 
-def _unit(shortage: queues.QueueShortage) -> Unit:
+def _unit_of(shortage: queues.QueueShortage) -> Unit:
+    """Return the unit, such as Gi, in which all amounts of the shortage are shown."""
     return Unit.of(shortage.resource, shortage.asked, (shortage.taken, shortage.limit))
 
 
-def _nouns(shortages: Iterable[queues.QueueShortage]) -> str:
-    return join_few_names([_unit(each).noun for each in shortages])
+def _name_resources(shortages: Iterable[queues.QueueShortage]) -> str:
+    """Return words such as "cpu and GPUs"."""
+    return join_few_names([_unit_of(shortage).noun for shortage in shortages])
 
 
-def _too_little(shortages: Sequence[queues.QueueShortage], adjective: str = "") -> str:
-    return f"too {'few' if _unit(shortages[0]).is_gpu else 'little'} {adjective}{_nouns(shortages)}"
+def _describe_lack(shortages: Sequence[queues.QueueShortage], adjective: str = "") -> str:
+    """Return words such as "too few GPUs", or "too little free cpu" with the adjective "free "."""
+    few = "few" if _unit_of(shortages[0]).is_gpu else "little"
+    return f"too {few} {adjective}{_name_resources(shortages)}"
 
 
-def _needs(shortages: Iterable[queues.QueueShortage], who: str) -> Row:
-    amounts = [_unit(each).amount(each.asked, needed=True) for each in shortages]
+def _needs_row(shortages: Iterable[queues.QueueShortage], who: str) -> Row:
+    """Return a row such as "Needs: 8 GPUs for the gang"."""
+    amounts = [_unit_of(shortage).amount(shortage.asked, needed=True) for shortage in shortages]
     return Row(Label.NEEDS, f"{join_few_names(amounts)} for {who}")
 
 
-def _use(shortages: Iterable[queues.QueueShortage]) -> str:
+def _describe_usage(shortages: Iterable[queues.QueueShortage]) -> str:
     """Return words such as "38 of 40 GPUs"."""
-    units = ((_unit(each), each) for each in shortages)
-    return join_few_names(
-        [f"{unit.number(s.taken)} of {unit.amount(s.limit)}" for unit, s in units]
-    )
+    usages = []
+    for shortage in shortages:
+        unit = _unit_of(shortage)
+        usages.append(f"{unit.number(shortage.taken)} of {unit.amount(shortage.limit)}")
+    return join_few_names(usages)
 
 
-def _overcommitted(shortages: Sequence[queues.QueueShortage]) -> Iterator[Row]:
-    yield _needs(shortages, "the gang")
-    free = [_unit(each).amount(each.limit) for each in shortages]
+def _overcommit_rows(shortages: Sequence[queues.QueueShortage]) -> Iterator[Row]:
+    """Yield what the gang needs, what the cluster can promise, and what is promised already."""
+    yield _needs_row(shortages, "the gang")
+    free = [_unit_of(shortage).amount(shortage.limit) for shortage in shortages]
     yield Row(Label.FREE, f"{join_few_names(free)}, up to Volcano's overcommit limit")
-    if taken := [_unit(each).amount(each.taken) for each in shortages if each.taken]:
+    taken = [_unit_of(shortage).amount(shortage.taken) for shortage in shortages if shortage.taken]
+    if taken:
         yield Row(
             Label.USED_BY, f"admitted gangs that still wait claim {join_few_names(taken)} of that"
         )

@@ -1,4 +1,10 @@
-"""Why a batch scheduler, such as Volcano, does not start a group of pods."""
+"""Explains why Volcano, a batch scheduler, does not start a group of pods.
+
+The pods of a PodGroup, a *gang*, start together or not at all. Volcano decides in *sessions* over
+all groups: it first admits a group to its queue, and then looks for nodes. kschedx *replays* one
+such session, and `explain_group` turns the result into a `GroupExplanation`, with a reason such as
+"only 3 of the 4 pods that it needs would start".
+"""
 
 from __future__ import annotations
 
@@ -43,7 +49,8 @@ from kschedx.replay.engine.causes.queues import GroupIncomplete, GroupNotAdmitte
 
 _MAX_GROUPS_LISTED: Final = 8
 """The maximum number of lines in the list of pods that are protected from eviction."""
-_STARTED: Final = ("Running", "Bound", "Succeeded", "Failed", "Releasing")
+_STARTED_STATUSES: Final = ("Running", "Bound", "Succeeded", "Failed", "Releasing")
+"""Volcano's statuses of a pod that no longer waits for a node."""
 
 
 class GroupState(enum.Enum):
@@ -82,6 +89,7 @@ _VERBS: Final = {
     GroupState.MAKES_ROOM: "waits",
     GroupState.WAITS: "waits",
 }
+"""The verb for each state, for a sentence such as "PodGroup train has finished"."""
 
 
 class WaitingMember(Record):
@@ -98,7 +106,9 @@ class WaitingMember(Record):
 
     @classmethod
     def of(cls, member: GroupMember) -> WaitingMember:
-        node_blockers = blockers(member.traces)[0] if member.traces else ()
+        node_blockers: tuple[Blocker, ...] = ()
+        if member.traces:
+            node_blockers, _combinations = blockers(member.traces)
         causes = tuple(ReportedCause.of("", cause) for cause in member.causes)
         return cls(member.pod, member.node, causes, node_blockers)
 
@@ -106,11 +116,11 @@ class WaitingMember(Record):
     def message(self) -> str:
         """The reason why the pod is pending, in one sentence."""
         if self.blockers:
-            rows = (
+            main_blockers = (
                 f"{blocker.subject} on {name_or_count(blocker.nodes)}"
                 for blocker in self.blockers[:3]
             )
-            return f"fits no node: {', '.join(rows)}"
+            return f"fits no node: {', '.join(main_blockers)}"
         if self.causes and self.causes[0].code != GroupIncomplete.code:
             return "; ".join(cause.message for cause in self.causes)
         return "placed, waiting for the others" if self.node else "was not tried"
@@ -167,19 +177,22 @@ class GroupExplanation(Record):
     leaving: Hidden[tuple[str, ...]] = ()
     """The terminating pods on the nodes on which the group's pods wait for room."""
     overdue: Hidden[tuple[str, ...]] = ()
-    """Those of `leaving` that should have ended minutes ago."""
+    """The pods in `leaving` that should have ended minutes ago."""
     stalled: Hidden[tuple[Row, ...]] = ()
-    """Rows on what the cluster shows, if Volcano should have acted as replayed minutes ago."""
+    """Rows on how long the group has waited, if Volcano should have acted minutes ago.
+
+    The replay then starts or admits the group, or evicts pods for it, but the real Volcano has not.
+    """
     is_refused: Hidden[bool] = False
-    """Whether Volcano keeps reporting that a pod fits no node, and does not evict as replayed."""
+    """Whether the replay evicts pods, but the real Volcano keeps reporting that no node fits."""
     is_held: Hidden[bool] = False
     """Whether the replay admits the group, but Volcano has long left it Pending."""
 
     @published
     def reason(self) -> str:
         """A short clause that says why the group is pending, or what happens to it now."""
-        if self._deciding is not None:
-            return self._deciding.reason
+        if self._deciding_obstacle is not None:
+            return self._deciding_obstacle.reason
         if self.state is GroupState.STARTS:
             but = f", but {join_few_names(self.may_refuse)} may refuse" if self.may_refuse else ""
             return f"{format_count(len(self.starts), 'pod')} would get a node now{but}"
@@ -188,40 +201,45 @@ class GroupExplanation(Record):
         if self.state is GroupState.FINISHED:
             return "its pods have ended"
         if self.state is GroupState.ADMITTED:
-            held = "its PodGroup is still Pending, although the replay admits it"
+            if self.is_held:
+                return "its PodGroup is still Pending, although the replay admits it"
             creates = "has yet to create the pods" if self.stalled else "creates the pods next"
-            return held if self.is_held else f"its job {creates}"
+            return f"its job {creates}"
         if self.state is GroupState.MAKES_ROOM:
             if self.leaving:
                 return "the pods in its way are still terminating"
             pods = f"{format_count(len(self.evicted), 'pod')} for it" if self.evicted else "others"
             return f"Volcano {'has yet to' if self.stalled else 'would first'} evict {pods}"
-        if self._is_behind:
+        if self._is_behind_other_groups:
             return f"{join_few_names(self.ahead)} {inflect(len(self.ahead), 'comes', 'come')} first"
         return f"only {self.placed_count} of the {self.min_member} pods that it needs would start"
 
     @property
     def reason_in_queue(self) -> str:
         """`reason` for a sentence that has named the group's queue already."""
-        return (self._deciding.reason_in_queue if self._deciding else "") or self.reason
+        return (
+            self._deciding_obstacle.reason_in_queue if self._deciding_obstacle else ""
+        ) or self.reason
 
     @property
-    def _deciding(self) -> GangReason | None:
-        """The obstacle, if it is the reason."""
-        is_blocked = self.state.finding and not self._is_behind
+    def _deciding_obstacle(self) -> GangReason | None:
+        """The `obstacle` if it is the main reason why the group waits; otherwise None."""
+        is_blocked = self.state.finding and not self._is_behind_other_groups
         return self.obstacle if is_blocked or self.is_refused else None
 
     @property
-    def _is_behind(self) -> bool:
+    def _is_behind_other_groups(self) -> bool:
+        """Whether the group gets no node while other groups of its queue start ahead of it."""
         return bool(self.ahead) and not self.placed_count and not self.causes
 
     @property
     def rows(self) -> tuple[Row, ...]:
-        """The facts that decide: what the gang needs, and what its queue or the nodes have."""
-        of_leads = (row for lead in self.leads for row in lead.rows)
-        return in_label_order((*self._rows_of_state(), *self.stalled, *of_leads))
+        """The rows of the answer: what the gang needs, and what its queue or the nodes have."""
+        lead_rows = (row for lead in self.leads for row in lead.rows)
+        return in_label_order((*self._rows_of_state(), *self.stalled, *lead_rows))
 
     def _rows_of_state(self) -> Iterator[Row]:
+        """Yield the nodes that the group gets, the pods that it waits for, or what blocks it."""
         if self.state is GroupState.STARTS:
             nodes = join_few_names(sorted(set(self.starts)))
             yield Row(Label.NODES, f"Volcano would choose {nodes}, without an eviction")
@@ -236,14 +254,17 @@ class GroupExplanation(Record):
             yield Row(Label.WHY, f"the grace period of {self.name_pods(self.overdue)} is long over")
 
     def _rows_of_obstacle(self) -> Iterator[Row]:
-        if self.obstacle is not None and self._is_behind:
+        """Yield what blocks the group, and why preemption does not help."""
+        is_gang_incomplete = self.min_member > 1 and self.placed_count < self.min_member
+        if self.obstacle is not None and self._is_behind_other_groups:
             yield Row(Label.WHY, f"once those pods are placed, {self.obstacle.reason}")
-        elif not self.causes and self.placed_count < self.min_member > 1:
+        elif not self.causes and is_gang_incomplete:
             of_all = f" of its {self.pod_count}" if self.pod_count != self.min_member else ""
             placed = f"only {self.placed_count}" if self.placed_count else "none"
             text = f"{self.min_member}{of_all} pods at once, and {placed} would have a place"
             yield Row(Label.NEEDS, text)
-        yield from self.obstacle.rows if self.obstacle is not None else ()
+        if self.obstacle is not None:
+            yield from self.obstacle.rows
         if self.state is GroupState.NOT_ADMITTED:
             text = "cannot help: Volcano evicts nothing for a gang that it has not admitted"
             yield Row(Label.PREEMPTION, text, is_detail=True)
@@ -266,9 +287,9 @@ class GroupExplanation(Record):
     @property
     def outlook(self) -> Outlook | None:
         """What happens if nobody acts; None if that is not known."""
-        if of_lead := next((lead.outlook for lead in self.leads if lead.outlook), None):
-            return of_lead
-        if self.stalled:  # Volcano does not do what the replay does
+        if lead_outlook := next((lead.outlook for lead in self.leads if lead.outlook), None):
+            return lead_outlook
+        if self.stalled:  # the real Volcano does not act as replayed, so nothing can be predicted
             return None
         if self.state is GroupState.MAKES_ROOM:
             return waiting_outlook("those pods have terminated")
@@ -277,32 +298,37 @@ class GroupExplanation(Record):
         return self.obstacle.outlook if self.obstacle and self.state.finding else None
 
     def name_pods(self, keys: Iterable[str]) -> str:
+        """Return words such as "pods a and b" for these keys, without the group's own namespace."""
         namespace = self.name.partition("/")[0]
         return noun_and_names("pod", [relative_name(key, namespace) for key in keys])
 
     @published
     def message(self) -> str:
         """The group's state and the reason for it, in one sentence."""
-        starts = self.state is GroupState.STARTS
-        verb = "may start" if starts and (self.may_refuse or self.stalled) else _VERBS[self.state]
-        verb = "waits" if self.is_held else verb
+        if self.is_held:
+            verb = "waits"
+        elif self.state is GroupState.STARTS and (self.may_refuse or self.stalled):
+            verb = "may start"
+        else:
+            verb = _VERBS[self.state]
         return f"{self.asked or f'PodGroup {self.name}'} {verb}: {self.reason}."
 
     def members(self) -> Iterator[tuple[str, str]]:
         """Yield (pod names, reason) for the pending pods, grouping pods with the same reason."""
-        rows: dict[str, list[str]] = {}
+        pods_by_message: dict[str, list[str]] = {}
         for member in self.waiting:
-            admitted = all(cause.code != GroupNotAdmitted.code for cause in member.causes)
-            if admitted and (member.causes or member.blockers or member.node):
-                rows.setdefault(member.message, []).append(member.pod.rpartition("/")[2])
-        for message, pods in rows.items():
+            is_admitted = all(cause.code != GroupNotAdmitted.code for cause in member.causes)
+            if is_admitted and (member.causes or member.blockers or member.node):
+                pods_by_message.setdefault(member.message, []).append(member.pod.rpartition("/")[2])
+        for message, pods in pods_by_message.items():
             more = f" and {len(pods) - 1} more" if len(pods) > 1 else ""
             yield f"{pods[0]}{more}", message
 
     def paragraphs(self) -> Iterator[TopicParagraph]:
+        """Yield (heading, text) for further details, such as the pods that may not be evicted."""
         for cause in self.causes[1:]:
             yield Topic.ALSO, cause.message
-        if self.phase == "Unknown":
+        if self.phase == "Unknown":  # Volcano's phase for a group of which only some pods run
             running = self.pod_count - len(self.waiting)
             needed = f"{running} of the {self.min_member} pods that it needs"
             yield Topic.PHASE, f"Unknown: {needed} {inflect(running, 'runs', 'run')}"
@@ -328,27 +354,36 @@ def explain_group(
     `victims` are the running pods whose eviction could help the group. `asked` is the job or pod
     that the user asked about, if any.
     """
-    members = {member.pod for member in group.members}
-    starts = tuple(batch.binds[pod] for pod in batch.binds if pod in members)
-    evicted = tuple(one.pod for one in batch.evictions if one.for_pod in members)
-    waiting = [m for m in group.members if m.status not in _STARTED and m.pod not in batch.binds]
-    protected: dict[tuple[str, str], list[str]] = {}
-    could_go = []
-    for victim in victims:
-        if not victim.protected_by:
-            could_go.append(victim.pod)
-        for cause in victim.protected_by[:1]:
-            protected.setdefault((cause.code, cause.shared_sentence()), []).append(victim.pod)
+    member_keys = {member.pod for member in group.members}
+    bound_nodes = tuple(batch.binds[pod] for pod in batch.binds if pod in member_keys)
+    evicted = tuple(eviction.pod for eviction in batch.evictions if eviction.for_pod in member_keys)
+    waiting = [
+        member
+        for member in group.members
+        if member.status not in _STARTED_STATUSES and member.pod not in batch.binds
+    ]
+    could_go, protected = _split_victims(victims)
     causes = (*group.not_admitted, *group.waits)
-    state = _state(group, starts=bool(starts), evicted=bool(evicted), waiting=waiting)
-    nodes = {m.node for m in waiting} if state is GroupState.MAKES_ROOM and not evicted else ()
-    leaving = [view.pod for view in cluster.terminating if view.pod.spec.node_name in nodes]
-    ends = {pod.key: cluster.calendar.seconds(pod.metadata.deletion_timestamp) for pod in leaving}
-    is_due = starts or evicted or state is GroupState.ADMITTED
-    stalled = tuple(_stalled(group, evicted, cluster)) if is_due else ()
-    tried = (cluster.waiting[m.pod].pod for m in waiting if m.pod in cluster.waiting)
-    is_refused = bool(stalled and evicted) and any(map(quoted_reason, tried))
+    state = _classify_group(group, starts=bool(bound_nodes), evicted=bool(evicted), waiting=waiting)
+
+    # If the group waits for room and this session evicts nobody, its room is held by pods that
+    # are terminating already.
+    seconds_left: dict[str, int | None] = {}
+    if state is GroupState.MAKES_ROOM and not evicted:
+        seconds_left = _seconds_left_of_terminating(waiting, cluster)
+
+    # Compare the replay with what the real Volcano has done.
+    should_have_acted = bound_nodes or evicted or state is GroupState.ADMITTED
+    stalled = tuple(_stalled_rows(group, evicted, cluster)) if should_have_acted else ()
+    is_refused = bool(stalled and evicted) and any(
+        quoted_reason(cluster.waiting[member.pod].pod)
+        for member in waiting
+        if member.pod in cluster.waiting
+    )
+    # If the real Volcano does not evict, the nodes that the replay has found do not count.
     blocked = [replace(member, node="") for member in waiting] if is_refused else waiting
+    nodeless_first = sorted(waiting, key=lambda member: member.has_node)
+
     return GroupExplanation(
         name=group.key,
         queue=group.queue,
@@ -359,34 +394,77 @@ def explain_group(
         phase=group.phase,
         state=state,
         causes=tuple(ReportedCause.of("", cause) for cause in causes),
-        waiting=tuple(WaitingMember.of(m) for m in sorted(waiting, key=lambda m: m.has_node)),
-        starts=starts,
-        ahead=tuple(_ahead(group, batch)) if waiting and not starts else (),
+        waiting=tuple(WaitingMember.of(member) for member in nodeless_first),
+        starts=bound_nodes,
+        ahead=tuple(_describe_groups_ahead(group, batch)) if waiting and not bound_nodes else (),
         evicted=evicted,
-        could_go=tuple(could_go),
-        protected=tuple(
-            ProtectedPods(reason, tuple(pods), code)
-            for (code, reason), pods in sorted(protected.items(), key=lambda item: -len(item[1]))
-        ),
+        could_go=could_go,
+        protected=protected,
         scheduler_message=group.message,
         may_refuse=batch.may_refuse,
         asked=asked,
         obstacle=wording_of(causes[0]) if causes else _member_obstacle(blocked, group, cluster),
-        leaving=tuple(ends),
-        overdue=tuple(key for key, end in ends.items() if (end or 0) < -RETRY_SECONDS),
+        leaving=tuple(seconds_left),
+        overdue=tuple(pod for pod, left in seconds_left.items() if (left or 0) < -RETRY_SECONDS),
         stalled=stalled,
         is_refused=is_refused,
         is_held=bool(stalled) and state is GroupState.ADMITTED and group.phase_before == "Pending",
     )
 
 
-def _stalled(group: Group, evicted: Sequence[str], cluster: ClusterView) -> Iterator[Row]:
-    """Yield rows if the group's pods, and those to evict for it, have been there for long."""
-    waiting = [cluster.waiting[m.pod].pod for m in group.members if m.pod in cluster.waiting]
-    items: list[Object] = [*waiting, *(view.pod for view in map(cluster.find, evicted) if view)]
-    items = items or list(filter(None, [cluster.snapshot.get(PodGroup, group.key)]))
-    created = (cluster.calendar.seconds(item.metadata.creation_timestamp) or 0 for item in items)
+def _split_victims(
+    victims: Iterable[BatchVictim],
+) -> tuple[tuple[str, ...], tuple[ProtectedPods, ...]]:
+    """Return the pods that Volcano may evict, and the others grouped by what protects them.
+
+    A pod counts only for its first protection. The largest group comes first.
+    """
+    evictable = []
+    pods_by_protection: dict[tuple[str, str], list[str]] = {}
+    for victim in victims:
+        if victim.protected_by:
+            cause = victim.protected_by[0]
+            protection = cause.code, cause.shared_sentence()
+            pods_by_protection.setdefault(protection, []).append(victim.pod)
+        else:
+            evictable.append(victim.pod)
+    protected = [
+        ProtectedPods(reason, tuple(pods), code)
+        for (code, reason), pods in pods_by_protection.items()
+    ]
+    protected.sort(key=lambda group: -len(group.pods))
+    return tuple(evictable), tuple(protected)
+
+
+def _seconds_left_of_terminating(
+    waiting: Iterable[GroupMember], cluster: ClusterView
+) -> dict[str, int | None]:
+    """Return the seconds of grace period left to each terminating pod on the members' nodes.
+
+    The number is negative if the grace period is over, and None if it is not known.
+    """
+    nodes = {member.node for member in waiting}
+    pods = [view.pod for view in cluster.terminating if view.pod.spec.node_name in nodes]
+    return {pod.key: cluster.calendar.seconds(pod.metadata.deletion_timestamp) for pod in pods}
+
+
+def _stalled_rows(group: Group, evicted: Sequence[str], cluster: ClusterView) -> Iterator[Row]:
+    """Yield rows if the real Volcano has had minutes to do what the replay does for the group.
+
+    The time counts from the creation of the newest of the group's waiting pods and the `evicted`
+    pods, or from that of the PodGroup if there are no such pods.
+    """
+    waiting = [
+        cluster.waiting[member.pod].pod for member in group.members if member.pod in cluster.waiting
+    ]
+    victims = [view.pod for view in map(cluster.find, evicted) if view]
+    objects: list[Object] = [*waiting, *victims]
+    if not objects and (pod_group := cluster.snapshot.get(PodGroup, group.key)):
+        objects = [pod_group]
+    # `calendar.seconds` is negative for a time in the past.
+    created = (cluster.calendar.seconds(item.metadata.creation_timestamp) or 0 for item in objects)
     age = -max(created, default=0)
+    # The real Volcano has not seen the objects that --with and --without add or remove.
     if age > RETRY_SECONDS and not cluster.snapshot.has_what_if_changes:
         waited = format_duration(age)
         yield Row(Label.WHY, f"it has waited for {waited}, and Volcano normally acts in seconds")
@@ -400,40 +478,50 @@ def _member_obstacle(
 ) -> GangReason | None:
     """Describe why the first blocked pod of the PodGroup cannot start; None if there is none."""
     for member in waiting:
-        name = member.pod.rpartition("/")[2] if group.members[1:] else "the pod"
-        if not member.node and member.traces and member.pod in cluster.waiting:
+        if member.node:
+            continue
+        name = member.pod.rpartition("/")[2] if len(group.members) > 1 else "the pod"
+        # A member has `traces`, the filter results by node, only if Volcano found no node for it.
+        if member.traces and member.pod in cluster.waiting:
             view = cluster.waiting[member.pod]
             attempt = Attempt(view, "", node_count=len(cluster.nodes), traces=member.traces)
             evidence = Evidence(attempt, cluster)
             if evidence.funnel.left:
                 return no_node_wording(name, evidence)
-        for cause in () if member.node else member.causes:
+        for cause in member.causes:
             if not isinstance(cause, CONSEQUENCES):
                 return wording_of(cause, name, group.placed)
     return None
 
 
-def _ahead(group: Group, batch: Batch) -> Iterator[str]:
+def _describe_groups_ahead(group: Group, batch: Batch) -> Iterator[str]:
+    """Yield a description of each other PodGroup of the same queue that starts in this session."""
     for key, other in batch.groups.items():
         starts = any(member.pod in batch.binds for member in other.members)
         if key != group.key and other.queue == group.queue and starts:
             yield f"PodGroup {key} (priority {other.priority})"
 
 
-def _state(
+def _classify_group(
     group: Group, *, starts: bool, evicted: bool, waiting: Sequence[GroupMember]
 ) -> GroupState:
+    """Classify the group after the session.
+
+    `starts` is whether the session binds any of its pods, and `evicted` whether it evicts pods for
+    it. `waiting` are its pods that are still not bound.
+    """
     if starts:
         return GroupState.STARTS
     if group.not_admitted:
         return GroupState.NOT_ADMITTED
-    if evicted or (waiting and all(m.status == "Pipelined" for m in waiting)):
+    # A Pipelined pod has been given a node, and waits for other pods there to terminate.
+    if evicted or (waiting and all(member.status == "Pipelined" for member in waiting)):
         return GroupState.MAKES_ROOM
     if not group.members and group.phase == "Inqueue":
         return GroupState.ADMITTED
     if group.phase == "Completed":
         return GroupState.FINISHED
-    running = sum(member.status in _STARTED for member in group.members)
+    running = sum(member.status in _STARTED_STATUSES for member in group.members)
     if running >= group.min_member and not waiting:
         return GroupState.RUNS
     return GroupState.NOT_ADMITTED if group.phase == "Pending" else GroupState.WAITS

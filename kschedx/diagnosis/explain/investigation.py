@@ -1,8 +1,12 @@
-"""The investigation: from what blocks a pod to whose fault that is.
+"""Finds out whose fault it is that a pod is Pending, and assembles the answer.
 
-A diagnosis declares what the pod needs. Each need has an actor, and a broken actor is investigated
-in the same way. Comparisons and the reports of nearby objects add further leads. No lead changes
-the diagnosis's code or facts.
+A *diagnosis* says what blocks the pod, such as "it waits for a volume", and declares what the pod
+*needs*. Each need has an *actor* that should provide it, such as the CSI provisioner. If the actor
+is broken, it is investigated in the same way as the pod. Each finding, also from events or from a
+comparison with other pods, is a *lead*; no lead changes the diagnosis's code or facts.
+
+`investigate` is the entry point. Its result has the *headline*, which is the opening sentence of
+the answer, and the labelled rows below it. A row that is a *detail* is shown only with --details.
 """
 
 from collections.abc import Hashable, Iterable, Iterator, Sequence
@@ -68,19 +72,23 @@ if TYPE_CHECKING:
     from kschedx.diagnosis.explain.history.culprit import Culprit
 
 _MAX_DEPTH: Final = 3
-"""A pod, the agent that it waits for, and what that agent waits for.
+"""The length of the longest chain: a pod, the agent that it waits for, and what that waits for.
 
 Longer chains are guesswork.
 """
 _MAX_LEADS: Final = 2
-_ONLY_LATE: Final = ("actor-idle", "actor-unknown")
+"""The maximum number of leads whose rows an answer shows."""
+_LATE_ACTOR_CODES: Final = ("actor-idle", "actor-unknown")
+"""The codes of the leads about an actor that has not acted, but is not seen to be broken."""
 
 
 class SecondCause(Record):
     """What keeps a pod Pending once its first cause is repaired."""
 
     condition: str
+    """The assumed repair as a clause, such as "even with a toleration"."""
     evidence: Evidence
+    """The replay of the pod after the repair."""
     diagnosis: Diagnosis
 
     @property
@@ -90,22 +98,35 @@ class SecondCause(Record):
 
 
 def second_cause(diagnosis: Diagnosis, evidence: Evidence) -> SecondCause | None:
-    """Return the second thing that must change; None if the first is enough, or may be."""
+    """Return what would keep the pod Pending once the cause in `diagnosis` is repaired.
+
+    Return None if the pod may then get a node, or if the repair cannot be replayed.
+    """
     repair = diagnosis.repair(evidence) if evidence.replayed else None
-    if repair is None or evidence.gets_new_node or (after := repair.replay(evidence)) is None:
+    if repair is None or evidence.gets_new_node:
+        return None
+    after = repair.replay(evidence)
+    if after is None:
         return None
     return SecondCause(repair.condition, after, diagnose(after))
 
 
 class Investigation(TracedDiagnosis):
-    """A diagnosis with its leads, and the rows that follow from both."""
+    """A diagnosis with its leads, and the headline and the rows that follow from both.
+
+    The base class has `evidence`, `diagnosis`, `needs` and `leads`. Its `decisive_lead` is the lead
+    that the headline is about, if there is one.
+    """
 
     displacement: Suspect | None = None
-    """The preemption or the taken place that has left the pod without a node."""
+    """How the pod's predecessor lost its node to another pod, such as by preemption; or None."""
 
     @cached_property
     def culprit(self) -> "Culprit | None":
-        """The recent changes that are to blame. A broken component leaves no need for one."""
+        """The recent changes that are to blame; None if there are none.
+
+        No changes are looked for if a broken component explains the problem.
+        """
         if self.decisive_lead is not None and self.decisive_lead.deepest.code == "actor-broken":
             return None
         from kschedx.diagnosis.explain.history.culprit import culprit_of
@@ -114,20 +135,28 @@ class Investigation(TracedDiagnosis):
 
     @property
     def asks_for_priority(self) -> bool:
-        """Whether a full answer says that preemption does not help at the pod's own priority."""
+        """Whether the answer should look for a higher priority with which the pod could preempt.
+
+        That is so if the answer explains this pod in full, and says that preemption does not help
+        at the pod's own priority.
+        """
         if not (self.evidence.is_featured and may_need_priority(self.evidence)):
             return False
         return any(row.label is Label.PREEMPTION for row in self.rows)
 
     @cached_property
     def has_claim_to_priority(self) -> bool:
-        """Whether the pod is a DaemonSet's without room, lost its place, or is tied down."""
+        """Whether the pod has a good reason to outrank other pods.
+
+        It has one if it is a DaemonSet's pod and lacks room, if another pod took its place, or if a
+        volume ties it to its nodes.
+        """
         evidence = self.evidence
         if is_one_per_node(evidence.pod) and evidence.shortage:
             return True
-        waits = bool(evidence.what_if.deadlock)
+        is_deadlocked = bool(evidence.what_if.deadlock)
         return has_claim_to_priority(
-            evidence.pod, evidence.snapshot, self.culprit, waits_for_old_pods=waits
+            evidence.pod, evidence.snapshot, self.culprit, waits_for_old_pods=is_deadlocked
         )
 
     @cached_property
@@ -139,19 +168,27 @@ class Investigation(TracedDiagnosis):
 
     @cached_property
     def helpful_priority(self) -> HelpfulPriority | None:
-        """The priority that such an answer names."""
+        """The lowest priority with which the pod would preempt; None unless `asks_for_priority`.
+
+        It is also None if no priority helps.
+        """
         return lowest_priority_that_helps(self.evidence) if self.asks_for_priority else None
 
     @cached_property
     def second(self) -> SecondCause | None:
+        """What would block the pod once its first cause is repaired; None if nothing is known."""
         return second_cause(self.diagnosis, self.evidence)
 
     @cached_property
     def cause(self) -> Statement:
-        """The diagnosis's reason. It is replayed if it says why the nodes reject the pod."""
+        """The reason that the diagnosis gives, together with what it rests on.
+
+        It is marked as a result of the replay if it says why the nodes reject the pod, unless an
+        event of the autoscaler has a part in it.
+        """
         evidence = self.evidence
-        has_event = evidence.scale_up is not None and evidence.scale_up.event is not None
-        is_replayed = evidence.replayed and bool(evidence.left) and not has_event
+        has_autoscaler_event = evidence.scale_up is not None and evidence.scale_up.event is not None
+        is_replayed = evidence.replayed and bool(evidence.left) and not has_autoscaler_event
         return Statement(
             self.diagnosis.reason(evidence), self.diagnosis.origin(evidence), is_replayed
         )
@@ -159,114 +196,149 @@ class Investigation(TracedDiagnosis):
     @cached_property
     def clauses(self) -> tuple[Statement, ...]:
         """The one or two facts of the headline: the cause, and a lead or the second cause."""
-        second = short_clause(self.second.evidence) if self.second else ""
-        second = self.diagnosis.autoscaler_clause(self.evidence) or second
+        second_cause_clause = short_clause(self.second.evidence) if self.second else ""
+        autoscaler_clause = self.diagnosis.autoscaler_clause(self.evidence)
         is_declared = self._is_lead_declared
-        differ = len(self.evidence.left) > 1
+        nodes_differ = len(self.evidence.left) > 1
         return headline(
-            self.cause, self.decisive_lead, second, is_declared=is_declared, nodes_differ=differ
+            self.cause,
+            self.decisive_lead,
+            autoscaler_clause or second_cause_clause,
+            is_declared=is_declared,
+            nodes_differ=nodes_differ,
         )
 
     @property
     def reason(self) -> str:
-        """The cause as a clause for the headline."""
-        found = self._preemptions
-        after = ""
-        if found and self.evidence.left and found.are_of_predecessor:
-            after = f"after {found.preemptor_workloads or 'another pod'} preempted {found.victims}"
-        elif self.evidence.situation is Situation.ROLLOUT_DEADLOCK:
-            after = self._after_devices_were_taken()
-        return ", ".join(filter(None, (after, ", and ".join(each.text for each in self.clauses))))
+        """The `clauses` as one text for the headline.
 
-    def _after_devices_were_taken(self) -> str:
-        """Return words such as "after pod notebook took 1 GPU", if that is the proved culprit."""
+        If another pod has brought the problem about, the text begins with words such as "after
+        Deployment batch preempted its predecessor".
+        """
+        preemptions = self._preemptions
+        opening = ""
+        if preemptions and self.evidence.left and preemptions.are_of_predecessor:
+            preemptor = preemptions.preemptor_workloads or "another pod"
+            opening = f"after {preemptor} preempted {preemptions.victims}"
+        elif self.evidence.situation is Situation.ROLLOUT_DEADLOCK:
+            opening = self._describe_taken_devices()
+        facts = ", and ".join(clause.text for clause in self.clauses)
+        return ", ".join(filter(None, (opening, facts)))
+
+    def _describe_taken_devices(self) -> str:
+        """Return words such as "after pod notebook took 1 GPU", if that pod is the culprit.
+
+        Return "" unless the pod lacks devices that a single other workload has recently taken.
+        """
         evidence = self.evidence
         shortage = self.evidence.shortage
         if shortage is None or not is_extended(shortage.resource) or self.displacement:
             return ""
-        single = self.culprit.single if self.culprit else None
-        if single is None or single.is_own or single.replicas is None:
+        suspect = self.culprit.single if self.culprit else None
+        # A suspect has `replicas` only if it is a workload that is new or has grown.
+        if suspect is None or suspect.is_own or suspect.replicas is None:
             return ""
-        pods = (evidence.cluster.view(p) for p in single.pods if p.spec.node_name in shortage.nodes)
-        taken = sum(pod.requests.get(shortage.resource, 0) for pod in pods)
+        taken = sum(
+            evidence.cluster.view(pod).requests.get(shortage.resource, 0)
+            for pod in suspect.pods
+            if pod.spec.node_name in shortage.nodes
+        )
         amount = evidence.unit(shortage.resource).amount(taken)
-        return f"after {single.change.who} took {amount}" if taken else ""
+        return f"after {suspect.change.who} took {amount}" if taken else ""
 
     @cached_property
     def _preemptions(self) -> Preemptions | None:
+        """The events about preempted pods of the pod's workload; None if there are none."""
         return Preemptions.of(self.evidence)
 
     @property
     def shared_reason(self) -> str:
-        """The cause as it is worded in the list of all Pending pods."""
+        """The cause as it is worded in the list of all Pending pods, where pods share entries."""
         shared = self.diagnosis.shared_reason(self.evidence)
-        first = self.clauses[0]
-        if first is not self.cause:
-            return self.reason
-        others = (
-            self.clauses[1:]
-            if self.decisive_lead or self.diagnosis.autoscaler_clause(self.evidence)
-            else ()
-        )
-        return ", and ".join((shared, *(clause.text for clause in others)))
+        if self.clauses[0] is not self.cause:
+            return self.reason  # a lead has replaced the cause in the headline
+        # The list keeps a clause on a lead or on the autoscaler, but not one on the second cause.
+        if self.decisive_lead or self.diagnosis.autoscaler_clause(self.evidence):
+            return ", and ".join((shared, *(clause.text for clause in self.clauses[1:])))
+        return shared
 
     @property
     def shared_cause(self) -> Hashable:
-        """The value that is equal for all pods of which `shared_reason` is said."""
+        """A key that is equal for the pods that can share one entry with this `shared_reason`."""
         only_lead = self.clauses[0] is not self.cause
         return shared_cause(self.diagnosis, self.evidence, self.decisive_lead, only_lead=only_lead)
 
     @cached_property
     def rows(self) -> tuple[Row, ...]:
-        """The rows of the diagnosis, those that it leaves to `common_rows`, and the leads'."""
+        """All rows of the answer: those of the diagnosis, the leads, the culprit and others."""
         evidence = self.evidence
         cause = self.cause
         rows = list(self.diagnosis.rows(evidence))
         rows += victim_rows(evidence)
+        # A common row is added only if no row has its label yet. Reported and Unsure may repeat.
         labels = {row.label for row in rows} - {Label.REPORTED, Label.UNSURE}
         rows += (row for row in common_rows(evidence) if row.label not in labels)
+
+        # If a lead has replaced the cause in the headline, the cause becomes a row.
         if cause.text and cause is not self.clauses[0]:
-            is_shown = Label.FREE in labels or (Label.FOUND in labels and _is_ruled_out(evidence))
-            is_detail = self._is_lead_declared or is_shown
+            rows_show_cause = Label.FREE in labels or (
+                Label.FOUND in labels and _is_ruled_out(evidence)
+            )
+            is_detail = self._is_lead_declared or rows_show_cause
             rows.insert(0, replace(Row.of(Label.WHY, cause), is_detail=is_detail))
-        if foreign := self.diagnosis.foreign_rule(evidence):
-            rows += foreign.rows(evidence)
+
+        # The rules that the pod has, but its template does not.
+        if foreign_rule := self.diagnosis.foreign_rule(evidence):
+            rows += foreign_rule.rows(evidence)
         rows += added_rule_rows(evidence)
-        codes = {change.code for change in self.culprit.changes} if self.culprit else set()
-        for lead in [lead for lead in self.leads if lead.rows][:_MAX_LEADS]:
-            if not (lead.code == "revision-changed" and self.culprit):
+
+        # What the culprit's rows say about changes and preemptions is not repeated by others.
+        culprit = self.culprit
+        change_codes = {change.code for change in culprit.changes} if culprit else set()
+        leads_with_rows = [lead for lead in self.leads if lead.rows]
+        for lead in leads_with_rows[:_MAX_LEADS]:
+            if not (lead.code == "revision-changed" and culprit):
                 rows += self._lead_rows(lead)
-        if self._preemptions is not None and ChangeCode.PREEMPTED not in codes:
+        if self._preemptions is not None and ChangeCode.PREEMPTED not in change_codes:
             rows.append(self._preemptions.row)
-        rows += self.culprit.rows(evidence) if self.culprit else ()
+        if culprit:
+            rows += culprit.rows(evidence)
+
         if self.second is not None:
             rows.append(self.second.row)
-        return fit_rows_to_card(map(self._as_shown, rows), keep=(Label.PREEMPTION,))
+        return fit_rows_to_card(
+            map(self._hide_unexpected_preemption, rows), keep=(Label.PREEMPTION,)
+        )
 
-    def _as_shown(self, row: Row) -> Row:
-        """Return the row as a detail if it is about a preemption that nobody would think of."""
+    def _hide_unexpected_preemption(self, row: Row) -> Row:
+        """Return the row, as a detail if it is about a preemption that no reader would expect."""
         is_noise = row.label is Label.PREEMPTION and not self.is_preemption_in_question
         return row.as_detail() if is_noise else row
 
     @property
     def _is_lead_declared(self) -> bool:
-        """Whether the headline's lead is about the very need that the diagnosis describes."""
+        """Whether the headline's lead is about a kind of need that the diagnosis declares."""
         lead = self.decisive_lead
         return lead is not None and any(need.kind is lead.need for need in self.needs)
 
     def _lead_rows(self, lead: Lead) -> Iterable[Row]:
-        """Return the rows of a lead. What the headline says of it is a detail."""
+        """Return the rows of a lead, with those as details that add little to the answer."""
         if lead is self.decisive_lead and lead.chain[-1] is not lead.deepest:
+            # The headline already says that the deepest actor is broken, and why.
             return (row.as_detail() if row in lead.deepest.rows else row for row in lead.rows)
         if lead is not self.decisive_lead and lead.in_headline and lead.code == "actor-broken":
+            # The headline has room for only one lead, so a further broken actor gets one row.
             return Row.of(Label.FOUND, lead.statement), *(row.as_detail() for row in lead.rows)
         return lead.rows
 
     @property
     def outlook(self) -> Outlook | None:
-        """What happens if nobody acts. A broken actor overrules the diagnosis."""
-        lead = self.decisive_lead or next((o for o in self.leads if o.outlook and o.rows), None)
-        return (lead and lead.outlook) or self.diagnosis.outlook(self.evidence)
+        """What happens if nobody acts; None if unknown. A lead overrules the diagnosis."""
+        leads_with_outlook = (lead for lead in self.leads if lead.outlook and lead.rows)
+        main_lead = self.decisive_lead or next(leads_with_outlook, None)
+        if main_lead and main_lead.outlook:
+            return main_lead.outlook
+        return self.diagnosis.outlook(self.evidence)
 
 
 def _is_ruled_out(evidence: Evidence) -> bool:
@@ -275,147 +347,209 @@ def _is_ruled_out(evidence: Evidence) -> bool:
 
 
 def investigate(evidence: Evidence, path: frozenset[str] = frozenset()) -> Investigation:
-    """Diagnose a pod or a workload, and follow its leads. `path` has those that led to this one."""
+    """Diagnose a pod or a workload, and collect the leads on whose fault the problem is.
+
+    `path` has the keys of the pods and workloads whose investigation has led to this one. It stops
+    cycles, and limits the depth.
+    """
     diagnosis = diagnose(evidence)
     needs = tuple(diagnosis.needs(evidence))
-    asked = {(need.kind, need.name) for need in needs}
-    general = (added for added in general_needs(evidence) if (added.kind, added.name) not in asked)
-    by_subject = {lead.subject: lead for lead in node_not_ready(evidence)}
-    if evidence.subject is None and (machine := next(missing_machine(evidence), None)):
-        by_subject[machine.subject] = machine
-        general = (need for need in general if need.kind is not NeedKind.NODE)
-    for need in (*needs, *general):
-        for lead in leads_for(need, evidence, path):
-            by_subject.setdefault(
-                lead.subject, lead if need in needs or lead.in_headline else _in_details(lead)
-            )
-    leads = list(by_subject.values())
+    leads = _leads_about_actors(needs, evidence, path)
     displacement = None
+    # A broken component explains enough. Otherwise, look at the past and at similar pods.
     if not any(lead.in_headline and lead.code == "actor-broken" for lead in leads):
         displacement = displacement_of(evidence)
-        leads += _taken_place(displacement, evidence)
+        leads += _taken_place_leads(displacement, evidence)
         leads += compared(evidence, diagnosis)
-    leads += _reports(evidence, diagnosis, needs)
+    leads += _reported_leads(evidence, diagnosis, needs)
     # A broken component is a likelier cause than one that is only late, so it comes first.
-    leads.sort(key=lambda lead: (not lead.in_headline, lead.code in _ONLY_LATE))
+    leads.sort(key=lambda lead: (not lead.in_headline, lead.code in _LATE_ACTOR_CODES))
     return Investigation(evidence, diagnosis, needs, tuple(leads), displacement)
 
 
-def _taken_place(displacement: Suspect | None, evidence: Evidence) -> Iterator[Lead]:
-    """Yield a taken place as the second fact of the headline."""
+def _leads_about_actors(
+    declared_needs: Sequence[Need], evidence: Evidence, path: frozenset[str]
+) -> list[Lead]:
+    """Return the leads on the pod's node and on the actors of its needs, one for each subject.
+
+    Besides the needs that the diagnosis declares, a pod has general ones, such as a new node.
+    """
+    by_subject = {lead.subject: lead for lead in node_not_ready(evidence)}
+    machine_lead = next(missing_machine(evidence), None) if evidence.subject is None else None
+    if machine_lead:
+        by_subject[machine_lead.subject] = machine_lead
+
+    declared = {(need.kind, need.name) for need in declared_needs}
+    other_needs = [
+        need for need in general_needs(evidence) if (need.kind, need.name) not in declared
+    ]
+    if machine_lead:  # it already says why the pod lacks a node
+        other_needs = [need for need in other_needs if need.kind is not NeedKind.NODE]
+
+    for need in (*declared_needs, *other_needs):
+        for lead in leads_for(need, evidence, path):
+            is_shown = need in declared_needs or lead.in_headline
+            by_subject.setdefault(lead.subject, lead if is_shown else _as_detail_lead(lead))
+    return list(by_subject.values())
+
+
+def _taken_place_leads(displacement: Suspect | None, evidence: Evidence) -> Iterator[Lead]:
+    """Yield a lead for the headline if other pods took the room of the pod's predecessor."""
     if displacement is not None and displacement.change.code is ChangeCode.PLACE_TAKEN:
-        who = workloads_of(displacement.pods, evidence)
-        message = f"{who} took its place when it was replaced"
-        yield Lead(ChangeCode.PLACE_TAKEN, who, message, Certainty.PROBABLE, in_headline=True)
+        workloads = workloads_of(displacement.pods, evidence)
+        message = f"{workloads} took its place when it was replaced"
+        yield Lead(ChangeCode.PLACE_TAKEN, workloads, message, Certainty.PROBABLE, in_headline=True)
 
 
-def _reports(evidence: Evidence, diagnosis: Diagnosis, needs: Sequence[Need]) -> Iterator[Lead]:
-    """Yield what the pod's own objects report. That stands for the cause if no other is named."""
+def _reported_leads(
+    evidence: Evidence, diagnosis: Diagnosis, needs: Sequence[Need]
+) -> Iterator[Lead]:
+    """Yield leads from the Warnings and conditions of the pod, its claims, owners and node.
+
+    One of them goes into the headline if the diagnosis names only a symptom, or an object that is
+    missing. All others are shown only with --details.
+    """
     subject = evidence.pod if evidence.subject is None else evidence.subject.item
     objects = own_objects(subject, evidence.snapshot)
-    if next(reported_faults(objects, evidence), None) is None:  # saves making the rows
-        return
-    sources = (row.source for row in diagnosis.rows(evidence))
-    quoted = {diagnosis.origin(evidence), *sources}
-    explains = diagnosis.is_open or any(need.kind is NeedKind.OBJECT for need in needs)
-    for lead in reported_faults(objects, evidence, quoted):
-        # The mount of a missing object has Warnings of its own, which explain nothing.
-        if explains and lead.in_headline and (diagnosis.is_open or lead.code == "condition"):
-            explains = False
+    if next(reported_faults(objects, evidence), None) is None:
+        return  # this saves building the rows of the diagnosis
+    row_sources = (row.source for row in diagnosis.rows(evidence))
+    already_quoted = {diagnosis.origin(evidence), *row_sources}
+    lacks_explanation = diagnosis.is_open or any(need.kind is NeedKind.OBJECT for need in needs)
+    for lead in reported_faults(objects, evidence, already_quoted):
+        # For a missing object, only a condition counts. The failing mount of that object has
+        # Warnings of its own, which explain nothing.
+        may_explain = lead.in_headline and (diagnosis.is_open or lead.code == "condition")
+        if lacks_explanation and may_explain:
+            lacks_explanation = False
             yield lead
         else:
-            yield _in_details(lead)
+            yield _as_detail_lead(lead)
 
 
-def _in_details(lead: Lead) -> Lead:
+def _as_detail_lead(lead: Lead) -> Lead:
     """Return the lead in a form that only --details shows."""
     return replace(lead, in_headline=False, rows=(), facts=None)
 
 
 def leads_for(need: Need, evidence: Evidence, path: frozenset[str] = frozenset()) -> Iterator[Lead]:
-    """Yield what is the matter with whoever should provide a need."""
+    """Yield at most one lead on why a need is not met, usually on the actor that should meet it.
+
+    `path` has the keys of the pods and workloads whose investigation has led to this one.
+    """
     if need.kind is NeedKind.OBJECT and (similar := similar_object(need, evidence)):
-        yield similar
+        yield similar  # the name of the missing object is probably misspelt
         return
     actor = evidence.actor(need)
-    if actor.is_asker:
-        yield from filter(None, [lead_about_itself(actor, evidence)])
+    if actor.is_asker:  # the pod belongs to the very component that it waits for
+        if lead_on_itself := lead_about_itself(actor, evidence):
+            yield lead_on_itself
         return
-    lead = lead_about(actor, evidence, partial(_follow, evidence, path | {evidence.pod.key}))
+    lead = lead_about(
+        actor, evidence, partial(_investigate_actor, evidence, path | {evidence.pod.key})
+    )
     if lead is None and need.overdue and need.certain and actor.state is not ActorState.ABSENT:
         lead = lead_about_idle(actor, evidence)
+    # The actor is blamed only if its work would bring the pod closer to a node.
     if lead is not None and gets_further(with_need_met(need, evidence), evidence):
         yield lead
 
 
-def _follow(
+def _investigate_actor(
     evidence: Evidence, path: frozenset[str], item: Pod | Workload
 ) -> Followed | Literal["circle"] | None:
+    """Investigate `item`, the pod or the workload of an actor that the pod in `evidence` waits for.
+
+    Return "circle" if `item` is being investigated already. Return None if the chain is too long,
+    or if the pod cannot be replayed.
+    """
     if key_of(item) in path:
         return "circle"
     if len(path) >= _MAX_DEPTH:
         return None
     if isinstance(item, Workload):
-        inner = workload_evidence(item, evidence.cluster, evidence.replay_pod)
+        item_evidence = workload_evidence(item, evidence.cluster, evidence.replay_pod)
     elif evidence.replay_pod is not None:
-        inner = evidence.replay_pod(item)
+        item_evidence = evidence.replay_pod(item)
     else:
         return None
-    found = investigate(inner, path)
-    diagnosis = found.diagnosis
+    investigation = investigate(item_evidence, path)
+    diagnosis = investigation.diagnosis
     lead = Lead(
-        diagnosis.code, object_name(item), diagnosis.reason(inner), Certainty.SEEN, found.leads
+        diagnosis.code,
+        object_name(item),
+        diagnosis.reason(item_evidence),
+        Certainty.SEEN,
+        because=investigation.leads,
+        source=diagnosis.origin(item_evidence),
+        in_headline=True,
+        key=object_key(item),
     )
-    lead = replace(lead, source=diagnosis.origin(inner), in_headline=True, key=object_key(item))
-    is_off = isinstance(item, Scalable) and not item.replicas
-    is_stuck = isinstance(item, Pod) and (diagnosis.code != "fits-now" or item.spec.node_name)
-    is_sure = diagnosis.is_fault or found.decisive_lead or is_off or is_stuck
-    return Followed(lead, found, bool(is_sure))
+    is_scaled_to_zero = isinstance(item, Scalable) and not item.replicas
+    # That a pod without a node would fit now does not explain why it is Pending.
+    is_stuck_pod = isinstance(item, Pod) and (diagnosis.code != "fits-now" or item.spec.node_name)
+    is_explained = (
+        diagnosis.is_fault or investigation.decisive_lead or is_scaled_to_zero or is_stuck_pod
+    )
+    return Followed(lead, investigation, bool(is_explained))
 
 
 def common_rows(evidence: Evidence) -> Iterator[Row]:
-    """Yield the rows on raised requests, the pod's nodes, the autoscaler and preemption."""
+    """Yield the rows that any pod without a node gets, whatever its diagnosis is.
+
+    They are about raised requests, the pod's nodes, the autoscaler and preemption.
+    """
     if evidence.replayed and evidence.placement is None:
         yield from needs_rows(_raised_resources(evidence), evidence)
         yield from node_rows(evidence)
         yield from autoscaler_rows(evidence)
         yield from preemption_rows(evidence)
-        yield from _after_waiting(evidence)
+        yield from _rows_after_waiting(evidence)
 
 
-def _after_waiting(evidence: Evidence) -> Iterator[Row]:
-    """Yield what stops the workload next, if its waiting pods get a node by themselves."""
+def _rows_after_waiting(evidence: Evidence) -> Iterator[Row]:
+    """Yield what stops the workload next, if all its waiting pods get a node by themselves."""
     outcome = evidence.waiting_outcome
-    if outcome is None or outcome.not_checked or not 0 < outcome.waiting == outcome.placed:
+    if outcome is None or outcome.not_checked:
+        return
+    if not outcome.waiting or outcome.placed != outcome.waiting:
         return
     naming = Naming(evidence.cluster, evidence.pod.namespace)
-    if rest := what_stops_the_rest(outcome.best, naming):
-        yield Row(Label.THEN, rest, is_replayed=True)
+    if next_obstacle := what_stops_the_rest(outcome.best, naming):
+        yield Row(Label.THEN, next_obstacle, is_replayed=True)
 
 
 def _raised_resources(evidence: Evidence) -> list[str]:
-    """Return the resources that the pod's nodes lack, and of which its template asks for less."""
+    """Return the lacking resources of which the pod requests more than its template says."""
     causes = (group.cause for group in evidence.left)
-    short = sorted({cause.resource for cause in causes if isinstance(cause, InsufficientResource)})
-    return [name for name in short if request_origins(evidence.pod, name, evidence.snapshot)]
+    lacking = sorted(
+        {cause.resource for cause in causes if isinstance(cause, InsufficientResource)}
+    )
+    return [name for name in lacking if request_origins(evidence.pod, name, evidence.snapshot)]
 
 
 def headline(
     cause: Statement, lead: Lead | None, second_cause: str, *, is_declared: bool, nodes_differ: bool
 ) -> tuple[Statement, ...]:
-    """Return the symptom, and the deepest cause behind it or else the second cause.
+    """Return the one or two facts of the headline: the symptom, and what is behind it.
 
-    `lead` is the decisive one, and `is_declared` says whether the diagnosis declares its need.
+    `cause` is the reason of the diagnosis, and `lead` the decisive lead. Without a lead, the
+    clause `second_cause` is the second fact, if it is not empty. `is_declared` says whether the
+    diagnosis declares the need that the lead is about. `nodes_differ` says whether the nodes
+    reject the pod for different causes.
     """
-    if lead is None or (is_declared and lead.code == "actor-unknown"):  # the cause says as much
+    # That the actor is unknown adds nothing to a cause that already says what the pod waits for.
+    if lead is None or (is_declared and lead.code == "actor-unknown"):
         second = Statement(second_cause, is_replayed=True)
         return (cause, second) if second_cause else (cause,)
+    # `deepest` is the last actor in the chain of leads. A diagnosis of that actor may follow it.
     deepest = lead.deepest
     root = lead.chain[-1]
-    if root is not deepest:  # the root is a whole diagnosis, which leaves little room
+    if root is not deepest:
+        # The two make a long clause, so a few words on what the pod needs replace the cause.
         fault = Statement(f"{deepest.message} because {root.message}", root.source)
         return Statement(lead.wanted), fault
-    # Such a cause would not say what the actor has to do with the pod.
     if lead.wanted and (nodes_differ or not is_declared):
+        # The cause would not say what the actor has to do with the pod, but `wanted` does.
         return Statement(lead.wanted), deepest.statement
     return (cause, deepest.statement) if cause.text else (deepest.statement,)

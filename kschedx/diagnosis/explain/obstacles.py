@@ -1,4 +1,9 @@
-"""What the scheduler finds against a pod."""
+"""Summarizes what keeps a pod off the nodes, for the report on that pod.
+
+kschedx replays the scheduler's attempt, and keeps the result of each filter plugin on each node.
+This module groups those results by cause, as in "insufficient cpu on n1 and n2", and adds whether
+preemption would help.
+"""
 
 from collections.abc import Iterable, Mapping
 from typing import Final
@@ -27,9 +32,11 @@ class Obstacles(Record):
     """What keeps a pod off the nodes, and whether preemption would change that."""
 
     rejection: PluginResult | None = None
-    """The verdict that stops the pod before any node is checked."""
+    """The result of a plugin that stops the pod before any node is checked; usually None."""
     blockers: tuple[Blocker, ...] = ()
+    """Each cause, with the nodes on which it rejects the pod."""
     combinations: tuple[Combination, ...] = ()
+    """The groups of nodes that reject the pod for the same set of several causes."""
     preemption: PreemptionSummary | None = None
 
 
@@ -38,13 +45,20 @@ def obstacles_of(evidence: Evidence) -> Obstacles | None:
     if evidence.situation in NO_LONGER_TRIED:
         return None
     rejection = evidence.attempt.held or evidence.attempt.prefilter
-    return Obstacles(rejection, *blockers_of_all(*filter_results(evidence)), evidence.preemption)
+    traces, narrowing_plugins, node_names = filter_results(evidence)
+    blockers, combinations = blockers_of_all(traces, narrowing_plugins, node_names)
+    return Obstacles(rejection, blockers, combinations, evidence.preemption)
 
 
 def filter_results(
     evidence: Evidence,
 ) -> tuple[Mapping[str, NodeTrace], tuple[str, ...], Iterable[str]]:
-    """Return the results by node, the plugins that excluded other nodes, and all nodes' names."""
+    """Return (filter results by node, narrowing plugins, names of all nodes).
+
+    A narrowing plugin has limited the search to certain nodes in PreFilter, as NodeAffinity does
+    for the pod of a DaemonSet. The other nodes then have no filter results, but are among the
+    names. There are no results and no names if the attempt ended before the nodes, or in an error.
+    """
     attempt = evidence.attempt
     if attempt.held is not None or attempt.prefilter is not None or attempt.error:
         return {}, attempt.narrowed_by, ()

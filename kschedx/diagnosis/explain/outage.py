@@ -1,4 +1,8 @@
-"""Whether the workload of an answer is down."""
+"""Decides whether a Pending pod means an outage: its workload has no pod left that serves.
+
+A Pending replica beside healthy ones can wait, but a Deployment without any Ready pod is down, and
+the answer says so. A workload that has never run is not called down.
+"""
 
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.history.period import Period
@@ -9,20 +13,31 @@ from kschedx.model.cluster.references import ObjectName
 
 
 def down_workload(evidence: Evidence) -> ObjectName | None:
-    """Return the workload if it should serve, has run before, and has no Ready pod."""
+    """Return the name of the workload if it should serve, has run before, and has no Ready pod.
+
+    The workload is the one that the user asks about, or else the pod's owner. Return None if it is
+    not down, or if the input cannot show that.
+    """
     snapshot = evidence.snapshot
     subject = evidence.subject
-    item = subject.item if subject else evidence.template_owner
-    if not isinstance(item, Rollable) or item.runs_to_completion or not item.desired_pods:
+    workload = subject.item if subject else evidence.template_owner
+    if not isinstance(workload, Rollable):
         return None
-    if snapshot.lacks_pods or snapshot.unknown or snapshot.has_what_if_changes or evidence.planned:
+    if workload.runs_to_completion or not workload.desired_pods:
         return None
-    if not snapshot.read(Pod, item.namespace):
+
+    # Only a complete and unchanged picture of the real cluster can show that no pod serves.
+    is_incomplete = snapshot.lacks_pods or snapshot.unknown
+    is_hypothetical = snapshot.has_what_if_changes or evidence.planned
+    if is_incomplete or is_hypothetical or not snapshot.read(Pod, workload.namespace):
         return None
-    if item.ready_in_status or any(map(_may_serve, pods_of(snapshot, item))):
+
+    if workload.ready_in_status or any(map(_may_serve, pods_of(snapshot, workload))):
         return None
-    return ObjectName.of(item) if Period.of(item, evidence.cluster) else None
+    has_run_before = Period.of(workload, evidence.cluster) is not None
+    return ObjectName.of(workload) if has_run_before else None
 
 
 def _may_serve(pod: Pod) -> bool:
+    """Return whether the pod is Ready, or is Running and has no Ready condition at all."""
     return pod.ready or (pod.status.phase == "Running" and not pod.condition("Ready"))

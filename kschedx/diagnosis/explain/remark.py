@@ -1,4 +1,9 @@
-"""The Remark type, which adds a detail to an explanation, and functions to build remarks."""
+"""Remarks, which add details to the explanation of a Pending pod, and an index of causes.
+
+An example of a remark is "n1 runs its maximum of 110 pods, although 3 of its 4 cpu are not
+requested". Diagnoses find such details in the *causes*, the typed reasons for which each node has
+rejected the pod. `Causes` looks these up by node and by type.
+"""
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import islice
@@ -33,7 +38,8 @@ class Remark(Record):
 def make_remark(code: str, message: str, *objects: Object | None, **facts: Any) -> Remark:
     """Create a remark about the given objects, with the keyword arguments as its facts."""
     existing = islice((item for item in objects if item is not None), NAMED_OBJECTS)
-    return Remark(code, message, facts, tuple(dict.fromkeys(map(ObjectIdentity.of, existing))))
+    identities = tuple(dict.fromkeys(map(ObjectIdentity.of, existing)))  # without duplicates
+    return Remark(code, message, facts, identities)
 
 
 def ignored_fields_sentence(scheduler: str, fields: Sequence[str]) -> str:
@@ -50,8 +56,8 @@ def amount_fact(name: str, resource: str, value: int) -> dict[str, int]:
 def deduplicate(remarks: Iterable[Remark]) -> tuple[Remark, ...]:
     """Return the remarks without those that repeat an earlier code and message."""
     by_message: dict[tuple[str, str], Remark] = {}
-    for item in remarks:
-        by_message.setdefault((item.code, item.message), item)
+    for remark in remarks:
+        by_message.setdefault((remark.code, remark.message), remark)
     return tuple(by_message.values())
 
 
@@ -59,13 +65,15 @@ class Causes:
     """The reasons why a scheduling attempt rejected the pod, indexed by node and by type."""
 
     def __init__(self, attempt: Attempt) -> None:
-        self._early = attempt.prefilter.causes if attempt.prefilter is not None else ()
+        self._prefilter_causes = attempt.prefilter.causes if attempt.prefilter is not None else ()
         self._traces = attempt.grouped
-        self._by_type: dict[type[Cause], list[AlikeNodes]] = {}
+        # The attempt groups the nodes whose causes differ only in amounts. Indexing these groups
+        # instead of the nodes keeps large clusters fast.
+        self._groups_by_type: dict[type[Cause], list[AlikeNodes]] = {}
         for group in self._traces.alike:
             for cause in group.example.causes:
-                self._by_type.setdefault(type(cause), []).append(group)
-        self._by_kind: dict[type[Cause], list[tuple[str, Any]]] = {}
+                self._groups_by_type.setdefault(type(cause), []).append(group)
+        self._on_nodes_cache: dict[type[Cause], list[tuple[str, Any]]] = {}
 
     @property
     def by_node(self) -> Mapping[str, tuple[Cause, ...]]:
@@ -77,22 +85,32 @@ class Causes:
         return self._traces.examples(kind)
 
     def on_nodes(self, kind: type[C]) -> list[tuple[str, C]]:
-        """Return (node name, cause) for each cause of this type. The list must not be changed."""
-        if kind not in self._by_kind:
-            types = {each for each in self._by_type if issubclass(each, kind)}  # usually empty
-            nodes = self._traces.nodes_in(group for each in types for group in self._by_type[each])
+        """Return (node name, cause) for each cause of this type or of a subclass.
+
+        The list is cached, so the caller must not change it.
+        """
+        if kind not in self._on_nodes_cache:
+            types = {known for known in self._groups_by_type if issubclass(known, kind)}
+            groups = (group for cause_type in types for group in self._groups_by_type[cause_type])
+            nodes = self._traces.nodes_in(groups)
+            # Usually no node has such a cause, and `by_node` need not be built.
             by_node = self.by_node if nodes else {}
-            self._by_kind[kind] = [
+            self._on_nodes_cache[kind] = [
                 (node, cause) for node in nodes for cause in by_node[node] if type(cause) in types
             ]
-        return self._by_kind[kind]
+        return self._on_nodes_cache[kind]
 
     def on_nodes_if(self, kind: type[C], test: Callable[[C], object]) -> list[tuple[str, C]]:
-        """Return those of `on_nodes` that pass `test`, which must not read amounts."""
+        """Return (node name, cause) for each cause of this type that passes `test`.
+
+        `test` must not read amounts, because it is first tried on one example from each group of
+        nodes that differ only in amounts.
+        """
         if not any(map(test, self.examples(kind))):
             return []
         return [(node, cause) for node, cause in self.on_nodes(kind) if test(cause)]
 
     def all(self, kind: type[C]) -> list[C]:
-        early = [cause for cause in self._early if isinstance(cause, kind)]
-        return [cause for _, cause in self.on_nodes(kind)] + early
+        """Return the causes of this type on all nodes, followed by those from PreFilter."""
+        from_prefilter = [cause for cause in self._prefilter_causes if isinstance(cause, kind)]
+        return [cause for _, cause in self.on_nodes(kind)] + from_prefilter

@@ -1,4 +1,9 @@
-"""The second cause: what still keeps a pod Pending once its first cause is repaired."""
+"""Tests what would still keep a pod Pending once its first cause is repaired.
+
+If all nodes are tainted and also too small, a toleration alone does not help, and the answer should
+say so. A `Repair` assumes that the first cause is gone, by changing the pod or some nodes. Its
+`replay` runs the model of the scheduler again, and returns the evidence for the second cause.
+"""
 
 from collections.abc import Callable, Collection
 from typing import Final
@@ -21,90 +26,111 @@ from kschedx.replay.engine.causes.placement import UntoleratedTaint
 from kschedx.replay.engine.causes.room import InsufficientResource, exceeds_node
 
 _STAYS_PENDING: Final = (Situation.PLACEMENT_EXCLUDES_ALL, Situation.TOO_SMALL, Situation.FULL_NOW)
+"""The situations in which all nodes reject the repaired pod, and preemption does not help."""
 
 
 class Repair(Record):
-    """An assumption that a pod's cause is gone."""
+    """An assumed change of a pod or of nodes, which removes one reason why the pod is Pending."""
 
     condition: str = ""
-    """The assumption as a clause, such as "even with a toleration", if an answer states it."""
+    """The assumption as a clause, such as "even with a toleration"; empty if no answer shows it."""
     change_pod: Callable[[Pod], Pod] = lambda pod: pod
     nodes: tuple[Node, ...] = ()
     """The nodes that change, as they would be."""
 
     def replay(self, evidence: Evidence) -> Evidence | None:
-        """Return the evidence about the pod after the repair; None if it may then get a node."""
+        """Return the evidence about the pod after the repair, if the pod then stays Pending.
+
+        Return None if it may then get a node, or if the scheduler cannot be replayed for it.
+        """
         if evidence.replay_in is None:
             return None
         pod = self.change_pod(evidence.pod)
-        after = evidence.replay_in(pod, self._cluster(evidence))
+        after = evidence.replay_in(pod, self._repaired_cluster(evidence))
         if after.situation not in _STAYS_PENDING:
             return None
-        autoscaler = evidence.replay_autoscaler if pod != evidence.pod else None
-        if autoscaler is None:
+        # `replay_in` leaves the autoscaler out, but it may add a node for a pod that has changed.
+        replay_autoscaler = evidence.replay_autoscaler if pod != evidence.pod else None
+        if replay_autoscaler is None:
             return after
-        after = replace(after, replay_autoscaler=autoscaler, autoscaler=evidence.autoscaler)
-        return None if autoscaler(pod).adds else after
+        after = replace(after, replay_autoscaler=replay_autoscaler, autoscaler=evidence.autoscaler)
+        return None if replay_autoscaler(pod).adds else after
 
-    def _cluster(self, evidence: Evidence) -> ClusterView:
-        """Return the cluster with the repair, which reaches the pod's waiting siblings too."""
+    def _repaired_cluster(self, evidence: Evidence) -> ClusterView:
+        """Return the cluster with the changed nodes, and the pod's waiting replicas changed too."""
         cluster = evidence.cluster
+        if self.nodes:
+            cluster = cluster.with_objects(self.nodes)
         owner = evidence.pod.metadata.controller
-        cluster = cluster.with_objects(self.nodes) if self.nodes else cluster
-        for view in evidence.cluster.waiting.values() if owner is not None else ():
+        if owner is None:
+            return cluster
+        for view in evidence.cluster.waiting.values():
             if view.pod.metadata.controller == owner and view.namespace == evidence.pod.namespace:
                 cluster = cluster.with_waiting(cluster.view(self.change_pod(view.pod)))
         return cluster
 
 
 def repair_by(correct: Callable[[Pod], Pod]) -> Repair:
-    """Return the repair that corrects values in the pod."""
+    """Return the repair in which the function `correct` has corrected values in the pod."""
     return Repair("even with that corrected", correct)
 
 
 def repair_of_nodes(evidence: Evidence) -> Repair | None:
-    """Return the repair if the pod's nodes are all tainted or unavailable, and have more causes."""
+    """Return the repair for a pod whose nodes are all tainted, or all unavailable.
+
+    The pod gets tolerations in the first case, and the nodes recover in the second. Return None if
+    neither case applies, or if one of the nodes has no further cause and so would take the pod.
+    """
+    # A stage is a category of causes. STATE is that of cordoned, unhealthy and starting nodes.
     stages = {group.stage for group in evidence.left}
     nodes = evidence.funnel.remaining_nodes
     if stages not in ({FunnelStage.TAINTS}, {FunnelStage.STATE}):
         return None
+    [stage] = stages
     by_node = evidence.causes.by_node
-    stage = min(stages)
-    if not all(any(stage_of(cause) > stage for cause in by_node[name]) for name in nodes):
-        return None
-    causes = [cause for name in nodes for cause in by_node[name] if stage_of(cause) is stage]
-    keys = sorted({cause.key for cause in causes if isinstance(cause, UntoleratedTaint)})
+    for node in nodes:
+        has_further_cause = any(stage_of(cause) > stage for cause in by_node[node])
+        if not has_further_cause:
+            return None
+
+    causes = [cause for node in nodes for cause in by_node[node] if stage_of(cause) is stage]
+    taint_keys = sorted({cause.key for cause in causes if isinstance(cause, UntoleratedTaint)})
     if stage is FunnelStage.TAINTS:
-        more = tuple(Toleration(key, "Exists") for key in keys)
+        tolerations = tuple(Toleration(key, "Exists") for key in taint_keys)
         return Repair(
             "even with a toleration",
-            lambda pod: pod.with_spec(tolerations=(*pod.spec.tolerations, *more)),
+            lambda pod: pod.with_spec(tolerations=(*pod.spec.tolerations, *tolerations)),
         )
-    if UNREACHABLE in keys or not all(map(may_recover, causes)):
-        return None  # what such a node will hold afterwards is not known
+    if UNREACHABLE in taint_keys or not all(map(may_recover, causes)):
+        return None  # it is not known which pods such a node will have afterwards
     state = "uncordoned" if all(map(is_cordon, causes)) else "available"
-    healthy = (_healthy(evidence.cluster.nodes[name].node) for name in nodes)
-    return Repair(f"even with {join_few_names(nodes)} {state}", nodes=tuple(healthy))
+    recovered = (_recovered_node(evidence.cluster.nodes[node].node) for node in nodes)
+    return Repair(f"even with {join_few_names(nodes)} {state}", nodes=tuple(recovered))
 
 
-def _healthy(node: Node) -> Node:
+def _recovered_node(node: Node) -> Node:
+    """Return the node uncordoned, and without its temporary taints."""
     return replace(
         node, spec=replace(node.spec, unschedulable=False, taints=permanent_taints(node))
     )
 
 
 def repair_of_claims(evidence: Evidence) -> Repair | None:
-    """Return the repair of a pod's unusable claims, if no node would take it without them."""
-    also = evidence.also_blocked
-    if also is None or also.refusing_count < also.node_count or not also.unknown_claims:
+    """Return the repair in which the pod's unbound PersistentVolumeClaims are no obstacle.
+
+    The repair removes those volumes from the pod. Return None unless the pod has such claims, and
+    all nodes would reject it even without them.
+    """
+    further = evidence.also_blocked
+    if further is None or further.refusing_count < further.node_count or not further.unknown_claims:
         return None
     pod = evidence.pod
     volumes = {
         volume.name
         for volume in pod.spec.volumes
-        if f"{pod.namespace}/{claim_name(pod, volume)}" in also.unknown_claims
+        if f"{pod.namespace}/{claim_name(pod, volume)}" in further.unknown_claims
     }
-    return Repair("even with a volume", lambda each: _without_volumes(each, volumes))
+    return Repair("even with a volume", lambda replica: _without_volumes(replica, volumes))
 
 
 def _without_volumes(pod: Pod, names: Collection[str]) -> Pod:
@@ -112,14 +138,19 @@ def _without_volumes(pod: Pod, names: Collection[str]) -> Pod:
 
 
 def short_clause(evidence: Evidence) -> str:
-    """Return a pod's cause in a few words for the end of a headline; empty if that takes more."""
+    """Return the second cause in a few words, such as "it requests too much memory".
+
+    `evidence` is about the pod after the repair. The clause ends the first sentence of the answer.
+    It is empty if the cause cannot be said in a few words.
+    """
     groups = evidence.left
-    causes = [cause for group in groups for cause in group.causes.values()]
-    first = causes[0] if len(groups) == 1 and all(map(exceeds_node, causes)) else None
-    if isinstance(first, InsufficientResource) and first.allocatable:
-        unit = evidence.unit(first.resource)
-        return f"it requests too {'many' if unit.is_gpu else 'much'} {unit.noun}"
-    why = describe_obstacle(groups, evidence)
-    count = len(causes)
-    nodes = inflect(count, next(iter(evidence.funnel.remaining_nodes), ""), "the nodes")
-    return f"{nodes} also {why}" if why else ""
+    causes = [cause for group in groups for cause in group.causes.values()]  # one for each node
+    if len(groups) == 1 and all(map(exceeds_node, causes)):
+        cause = causes[0]
+        if isinstance(cause, InsufficientResource) and cause.allocatable:
+            unit = evidence.unit(cause.resource)
+            return f"it requests too {'many' if unit.is_gpu else 'much'} {unit.noun}"
+    obstacle = describe_obstacle(groups, evidence)
+    first_node = next(iter(evidence.funnel.remaining_nodes), "")
+    nodes = inflect(len(causes), first_node, "the nodes")
+    return f"{nodes} also {obstacle}" if obstacle else ""

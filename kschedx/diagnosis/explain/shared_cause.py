@@ -1,6 +1,9 @@
-"""The values that pods or workloads must have in common to share an entry of an overview.
+"""Decides which Pending pods have the same cause, and so share one entry in an overview.
 
-They are those that `shared_reason` names, so that it is true of all that share the entry.
+The list of all Pending pods has one entry for 40 pods that wait for the same full pool. Its text is
+the `shared_reason` of their diagnosis, and must be true of each of them. So `shared_cause` builds a
+key from every value that this text names, and pods with equal keys share the entry. The *facts* of
+a diagnosis are the fields of its class.
 """
 
 from collections.abc import Callable, Hashable, Mapping
@@ -124,34 +127,48 @@ _SHARED_FACTS: Final[Mapping[str, str]] = {
     "pods-not-ready": "in_rollout",
     "pods-on-dead-node": "nodes",
 }
-"""The names of the facts that count, by the code of a diagnosis. Of any other, all facts count."""
-_WITH_AUTOSCALER: Final = ("autoscaler-held-back", "resource-missing", "room-reserved")
-"""The diagnoses whose own reason says what the autoscaler does."""
+"""For each code of a diagnosis, the names of the facts that must be equal, separated by spaces.
+
+An empty string means that no fact matters. For a code that is not listed, all facts matter.
+"""
+_CODES_NAMING_AUTOSCALER: Final = ("autoscaler-held-back", "resource-missing", "room-reserved")
+"""The codes of the diagnoses whose own reason says what the autoscaler does."""
 
 
 def _error_of_kubelet(evidence: Evidence, _: Any) -> Hashable:
-    progress = evidence.placement.progress if evidence.placement else None
-    if progress is None or (symptom := progress.symptom) is None:
+    """Return a key for the error that the kubelet reports for the pod; None without one."""
+    progress = evidence.progress
+    symptom = progress.symptom if progress is not None else None
+    if symptom is None:
         return None
     is_stale = symptom.is_stale(evidence.cluster.calendar)
     return symptom.gist or symptom.reason, is_stale, *unmounted_volumes(symptom)
 
 
-def _shown_by_text(evidence: Evidence, _: Any) -> Hashable:
-    """Return what is known of a pod that was not replayed."""
+def _state_shown_by_input(evidence: Evidence, _: Any) -> Hashable:
+    """Return a key for what the input itself shows about a pod that could not be replayed.
+
+    That is the field that shows the pod's state, or else the reasons in the scheduler's message and
+    in the pod's Warnings.
+    """
     from kschedx.diagnosis.explain.diagnoses.scheduler.not_replayed import shown_state
 
     pod = evidence.pod
     shown = shown_state(evidence)
     if shown and (origin := shown.origin):
-        about = pod.status.nominated_node_name if origin.kind == Pod.kind_name else origin.name
-        return origin.field, about
+        object_shown = (
+            pod.status.nominated_node_name if origin.kind == Pod.kind_name else origin.name
+        )
+        return origin.field, object_shown
     recorded = recorded_message(pod)
     events = events_of(evidence.snapshot, pod) if pod.spec.node_name else ()
-    return recorded and recorded.reasons, frozenset(e.reason for e in events if e.warning)
+    return recorded and recorded.reasons, frozenset(
+        event.reason for event in events if event.warning
+    )
 
 
 def _lacking_resources(evidence: Evidence, _: Any) -> Hashable:
+    """Return the resources that the nodes lack, and whether every node lacks them; or None."""
     shortage = evidence.shortage
     return shortage and (
         frozenset(shortage.short_everywhere or shortage.resources),
@@ -160,15 +177,18 @@ def _lacking_resources(evidence: Evidence, _: Any) -> Hashable:
 
 
 def _last_obstacle(evidence: Evidence, _: Any) -> Hashable:
+    """Return a key for the cause on the nodes that pass the most checks; () if there are none."""
     return tuple((group.cause.code, group.cause.subject()) for group in evidence.left[-1:])
 
 
 def _holders_of_port(evidence: Evidence, diagnosis: Any) -> Hashable:
+    """Return the workloads that hold the pod's host port; None if their names do not matter."""
     # Each pod of a DaemonSet meets another holder, such as the static pod of its node.
     return None if diagnosis.own_replicas or is_one_per_node(evidence.pod) else diagnosis.workloads
 
 
 def _obstacle_of_rollout(evidence: Evidence, diagnosis: Any) -> Hashable:
+    """Return what blocks a rollout's new pod, in which pools, and what stops the autoscaler."""
     pools = tuple(pool.name for pool in evidence.target_pools.pools)
     return (
         _last_obstacle(evidence, diagnosis),
@@ -178,8 +198,24 @@ def _obstacle_of_rollout(evidence: Evidence, diagnosis: Any) -> Hashable:
 
 
 def _pods_that_end(evidence: Evidence, _: Any) -> Hashable:
+    """Return the keys of the workload's pods that are terminating or have ended."""
     pods = evidence.subject.pods if evidence.subject else ()
     return tuple(pod.key for pod in pods if pod.terminating or pod.terminal)
+
+
+def _container_progress(evidence: Evidence, _: Any) -> Hashable:
+    return evidence.pod.runs_its_containers, evidence.pod.has_started_container
+
+
+def _gate_or_gate_names(_: Evidence, diagnosis: Any) -> Hashable:
+    """Return the first of the pod's scheduling gates that kschedx knows, or else all names."""
+    known_gates = filter(None, map(known_gate, diagnosis.gates))
+    return next(known_gates, diagnosis.gates)
+
+
+def _has_unseen_change(evidence: Evidence, _: Any) -> Hashable:
+    """Return whether the workload has a change that its controller has not seen yet."""
+    return evidence.subject and has_unseen_change(evidence.subject.item)
 
 
 _FURTHER_VALUES: Final[Mapping[str, Callable[[Evidence, Any], Hashable]]] = {
@@ -188,11 +224,11 @@ _FURTHER_VALUES: Final[Mapping[str, Callable[[Evidence, Any], Hashable]]] = {
     "container-not-created": _error_of_kubelet,
     "volume-not-mounted": _error_of_kubelet,
     "sandbox-not-created": _error_of_kubelet,
-    "not-started": lambda e, _: (e.pod.runs_its_containers, e.pod.has_started_container),
+    "not-started": _container_progress,
     "kubelet-silent": lambda evidence, diagnosis: diagnosis.lacks_status(evidence),
-    "fields-not-read": _shown_by_text,
-    "nodes-not-read": _shown_by_text,
-    "scheduling-gated": lambda _, d: next(filter(None, map(known_gate, d.gates)), d.gates),
+    "fields-not-read": _state_shown_by_input,
+    "nodes-not-read": _state_shown_by_input,
+    "scheduling-gated": _gate_or_gate_names,
     "scheduler-disagrees": lambda evidence, _: last_attempt_failed(evidence.pod),
     "rollout-stuck": _obstacle_of_rollout,
     "claim-missing": lambda _, diagnosis: None if diagnosis.creator else diagnosis.name,
@@ -204,53 +240,64 @@ _FURTHER_VALUES: Final[Mapping[str, Callable[[Evidence, Any], Hashable]]] = {
     "pod-too-large": lambda evidence, _: bool(evidence.shortage and evidence.shortage.others),
     "resource-used-up": lambda _, diagnosis: diagnosis.most_free > 0,
     "nodes-full": _lacking_resources,
-    "controller-silent": lambda e, _: e.subject and has_unseen_change(e.subject.item),
+    "controller-silent": _has_unseen_change,
     "pods-missing": _pods_that_end,
     "pods-not-ready": lambda _, diagnosis: len(diagnosis.pods),
 }
-"""What the reason of a diagnosis takes from the evidence, or from a part of a fact."""
+"""For each code of a diagnosis, a function that returns further values that must be equal.
+
+These are the values that the diagnosis's text takes from the evidence, or from only a part of a
+fact. Each function gets the evidence and the diagnosis.
+"""
 
 
 def shared_cause(
     diagnosis: Diagnosis, evidence: Evidence, lead: Lead | None, *, only_lead: bool
 ) -> Hashable:
-    """Return a value that is equal for the pods or workloads that have the same cause.
+    """Return a key that is equal for the pods or workloads that have the same cause.
 
-    With `only_lead`, the headline has the lead instead of the diagnosis's reason.
+    `lead` is the finding on whose fault it is, such as a broken agent, if the entry names one.
+    `only_lead` means that the entry has the lead instead of the diagnosis's reason, so that the
+    facts of the diagnosis do not matter.
     """
     code = diagnosis.code
-    leads = tuple(_of_lead(e, evidence) for e in (lead.chain if lead else ()))
+    chain = lead.chain if lead else ()  # the lead, and the leads behind it
+    lead_keys = tuple(_lead_key(link, evidence) for link in chain)
     if only_lead:
-        return code, leads
-    names = _SHARED_FACTS[code].split() if code in _SHARED_FACTS else diagnosis.__struct_fields__
-    further = _FURTHER_VALUES.get(code)
-    names_autoscaler = code in _WITH_AUTOSCALER or diagnosis.autoscaler_clause(evidence)
+        return code, lead_keys
+    facts = _SHARED_FACTS[code].split() if code in _SHARED_FACTS else diagnosis.__struct_fields__
+    further_values = _FURTHER_VALUES.get(code)
+    names_autoscaler = code in _CODES_NAMING_AUTOSCALER or diagnosis.autoscaler_clause(evidence)
     return (
         code,
-        leads,
-        tuple(getattr(diagnosis, name) for name in names),
-        further(evidence, diagnosis) if further else None,
-        _obstacle_of(evidence.scale_up) if evidence.scale_up and names_autoscaler else None,
-        _refusal(evidence),
+        lead_keys,
+        tuple(getattr(diagnosis, fact) for fact in facts),
+        further_values(evidence, diagnosis) if further_values else None,
+        _autoscaler_obstacle_key(evidence.scale_up)
+        if evidence.scale_up and names_autoscaler
+        else None,
+        _refusal_key(evidence),
     )
 
 
-def _of_lead(lead: Lead, evidence: Evidence) -> Hashable:
+def _lead_key(lead: Lead, evidence: Evidence) -> Hashable:
     """Return what identifies a lead. The same Warning on two pods is one cause."""
     if lead.subject != object_name(evidence.pod):
         return lead.code, lead.subject
+    # The lead is about the pod itself, so use the reason of its event instead of the pod's name.
     events = events_of(evidence.snapshot, evidence.pod)
     return lead.code, *(event.reason for event in events if event.source == lead.source)
 
 
-def _refusal(evidence: Evidence) -> Hashable:
+def _refusal_key(evidence: Evidence) -> Hashable:
+    """Return a key for the API server's refusal to create a workload's pods; None without one."""
     refusal = evidence.subject.state.main_cause if evidence.subject else None
     if isinstance(refusal, QuotaRefusal):
         return refusal.name, refusal.used >= refusal.need, bool(refusal.need)
     return refusal and (refusal.code, refusal.name)
 
 
-def _obstacle_of(scale_up: ScaleUpReport) -> Hashable:
+def _autoscaler_obstacle_key(scale_up: ScaleUpReport) -> Hashable:
     """Return what keeps the autoscaler from adding a node. The amounts of a limit do not count."""
     if scale_up.obstacle is Obstacle.LIMIT:
         return scale_up.autoscaler, scale_up.obstacle

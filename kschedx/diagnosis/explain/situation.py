@@ -1,4 +1,9 @@
-"""The classification of a pod's scheduling state, which names the kind of problem it has."""
+"""Sorts a pod into a broad category, its `Situation`, such as "too-small" or "full-now".
+
+The category comes from replaying the scheduler's attempt for the pod. It is coarser than a
+diagnosis, and orders lists of pods by severity. `classify_attempt` handles every case but one: if
+all nodes were checked and reject the pod, `classify_unschedulable` decides.
+"""
 
 import enum
 from collections.abc import Iterable, Sequence
@@ -104,10 +109,11 @@ _CAPACITY_CAUSES: Final = (
 )
 """The causes that mean that a resource is used up or taken, such as cpu or a host port."""
 CAPACITY_CODES: Final = frozenset(cause.code for cause in _CAPACITY_CAUSES)
-_HELD: Final[dict[type[Cause], Situation]] = {
+_SITUATION_OF_HELD_POD: Final[dict[type[Cause], Situation]] = {
     SchedulerNotServed: Situation.SCHEDULER_NOT_SERVED,
     SchedulingGated: Situation.HELD_BY_GATES,
 }
+"""The situation for each cause that keeps the scheduler from trying a pod at all."""
 
 
 def classify_attempt(
@@ -116,33 +122,39 @@ def classify_attempt(
     placement: Placement | None,
     nomination: Nomination | None,
 ) -> Situation | None:
-    """Classify the pod's state, such as finished; None if every node was checked and rejects it."""
+    """Classify the pod's state, such as finished; None if every node was checked and rejects it.
+
+    `placement` describes a pod that has a node, and `nomination` one that has a nominated node.
+    """
     pod = attempt.pod.pod
     if pod.terminal:
         return Situation.FINISHED
     if pod.spec.node_name:
-        waits = placement is not None and placement.volumes
-        return Situation.VOLUME_ELSEWHERE if waits else Situation.ALREADY_PLACED
+        waits_for_volume = placement is not None and placement.volumes
+        return Situation.VOLUME_ELSEWHERE if waits_for_volume else Situation.ALREADY_PLACED
     if pod.terminating:
         return Situation.BEING_DELETED
-    if attempt.held is not None:
-        return next(
-            (_HELD[type(cause)] for cause in attempt.held.causes if type(cause) in _HELD),
-            Situation.REJECTED_BEFORE_NODES,
-        )
+    if attempt.held is not None:  # the pod does not enter the scheduling queue
+        for cause in attempt.held.causes:
+            if type(cause) in _SITUATION_OF_HELD_POD:
+                return _SITUATION_OF_HELD_POD[type(cause)]
+        return Situation.REJECTED_BEFORE_NODES
     return _classify_tried(attempt, cluster, nomination)
 
 
 def _classify_tried(
     attempt: Attempt, cluster: ClusterView, nomination: Nomination | None
 ) -> Situation | None:
+    """Classify a pod that the scheduler tries; None if every node was checked and rejects it."""
     if attempt.error:
         return Situation.SCHEDULER_ERROR
     if attempt.node_count == 0:
         return Situation.NO_NODES
     if attempt.winners:
+        # A node fits, but a plugin that is not modelled or the rest of a gang may hold the pod up.
         undecided = attempt.may_reject or gang_of(attempt.pod.pod, cluster.snapshot)
         return Situation.NOT_CHECKED if undecided else Situation.FITS_NOW
+    # `then` has the causes that remain on the nominated node once the victims are gone.
     if nomination is not None and nomination.victims and not nomination.then:
         return Situation.WAITING_FOR_TERMINATING
     if attempt.outcome is FilterResult.NOT_CHECKED:
@@ -170,46 +182,51 @@ def classify_unschedulable(
 
 
 def _classify_by_causes(traces: Traces, cluster: ClusterView) -> Situation:
-    lacking_room = [
-        group
-        for group in traces.alike
-        if (certain := _certain(group.example.causes)) and all(map(_is_capacity_cause, certain))
-    ]
-    if not lacking_room:
+    """Decide whether rules exclude all nodes, or the nodes are too small, or only full."""
+    # Each group has nodes whose causes differ only in amounts, so one example stands for all.
+    groups_lacking_only_room = []
+    for group in traces.alike:
+        causes = _certain_causes(group.example.causes)
+        if causes and all(map(_is_capacity_cause, causes)):
+            groups_lacking_only_room.append(group)
+    if not groups_lacking_only_room:
         return Situation.PLACEMENT_EXCLUDES_ALL
-    too_small = all(
-        _too_small(cluster.nodes[name], _certain(causes))
-        for group in lacking_room
-        if not any(map(exceeds_node, group.example.causes))
-        for name, causes in group.causes.items()
-    )
-    return Situation.TOO_SMALL if too_small else Situation.FULL_NOW
+
+    for group in groups_lacking_only_room:
+        if any(map(exceeds_node, group.example.causes)):
+            continue  # the pod asks for more than these nodes have in all
+        for name, node_causes in group.causes.items():
+            if not _is_too_small(cluster.nodes[name], _certain_causes(node_causes)):
+                return Situation.FULL_NOW
+    return Situation.TOO_SMALL
 
 
-def _certain(causes: Iterable[Cause]) -> list[Cause]:
+def _certain_causes(causes: Iterable[Cause]) -> list[Cause]:
+    """Return the causes without those that only say that a rule could not be checked."""
     return [cause for cause in causes if cause.outcome is not NOT_CHECKED]
 
 
 def _is_capacity_cause(cause: Cause) -> bool:
+    """Return whether the cause is that the node has too little of something, not a rule."""
     if isinstance(cause, StorageExhausted) and not cause.capacities:
         return False  # the capacity is unknown, which does not mean that none is left
     if isinstance(cause, TOO_FEW_DEVICES.if_loaded):
+        # A node without any matching device has the wrong hardware, not too little of it.
         return bool(cause.lacking) and all(request.matching_count for request in cause.lacking)
     return isinstance(cause, _CAPACITY_CAUSES)
 
 
-def _too_small(node: NodeView, causes: Sequence[Cause]) -> bool:
+def _is_too_small(node: NodeView, causes: Sequence[Cause]) -> bool:
     """Return whether the node is too small for the pod even if it ran only its DaemonSet pods."""
-    return any(
-        (
-            isinstance(cause, InsufficientResource)
-            and cause.requested > cause.allocatable - daemon_requests(node, cause.resource)
-        )
-        or (isinstance(cause, TooManyPods) and cause.allocatable < 1)
-        or (
-            isinstance(cause, TOO_FEW_DEVICES.if_loaded)
-            and any(r.matching_count < (r.count or 1) for r in cause.lacking)
-        )
-        or (isinstance(cause, VolumeLimitReached) and cause.adding > cause.limit)
-        for cause in causes
-    )
+    return any(_remains_on_emptied_node(cause, node) for cause in causes)
+
+
+def _remains_on_emptied_node(cause: Cause, node: NodeView) -> bool:
+    """Return whether a lack of capacity would remain if the node ran only its DaemonSet pods."""
+    if isinstance(cause, InsufficientResource):
+        return cause.requested > cause.allocatable - daemon_requests(node, cause.resource)
+    if isinstance(cause, TooManyPods):
+        return cause.allocatable < 1
+    if isinstance(cause, TOO_FEW_DEVICES.if_loaded):
+        return any(request.matching_count < (request.count or 1) for request in cause.lacking)
+    return isinstance(cause, VolumeLimitReached) and cause.adding > cause.limit

@@ -1,4 +1,8 @@
-"""The topics of a report's paragraphs, each with a heading for people and a code for programs."""
+"""The topics of a report's paragraphs, each with a heading for people and a code for programs.
+
+A detailed report consists of paragraphs such as "Nominated: n1". Each is a pair of a `Topic` and a
+text. People read the heading, such as "Waits for", and programs get the code, such as "waits-for".
+"""
 
 import enum
 
@@ -47,7 +51,7 @@ class Topic(enum.StrEnum):
 
     @property
     def code(self) -> str:
-        """The member's name in kebab-case. Agents rely on it, so never rename a member."""
+        """The member's name in kebab-case. Programs rely on it, so never rename a member."""
         return self.name.lower().replace("_", "-")
 
 

@@ -1,4 +1,10 @@
-"""The words for the reasons why an autoscaler adds no node, each as a clause."""
+"""Puts into words the reasons why an autoscaler adds no node for a pod.
+
+The models of Karpenter and Cluster Autoscaler return a `Reason`, which has a kind (`Why`) and some
+values, but no text. The table `_WORDS` turns each kind into a clause, such as "it is at its maximum
+of 5 nodes". The clause follows a mention of the autoscaler, a node group or a new node, which is
+what "it" refers to.
+"""
 
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final
@@ -15,49 +21,58 @@ def in_words(reason: Reason | None) -> str:
     """Return the reason as a clause, such as "it is being deleted"; empty for None."""
     if reason is None:
         return ""
-    words = _WORDS[reason.why]
-    values = {name: _value(each) for name, each in reason.values.items()}
-    return words.format(**values) if isinstance(words, str) else words(**values)
+    wording = _WORDS[reason.why]
+    values = {name: _prepare_value(value) for name, value in reason.values.items()}
+    return wording.format(**values) if isinstance(wording, str) else wording(**values)
 
 
-def _value(value: object) -> object:
+def _prepare_value(value: object) -> object:
+    """Prepare a reason's value for the text: a nested reason becomes a clause, a tuple a list."""
     if isinstance(value, tuple):
-        return [_value(each) for each in value]
+        return [_prepare_value(item) for item in value]
     return in_words(value) if isinstance(value, Reason) else value
 
 
-def _optional(template: str, value: object) -> str:
-    """Return the template with the value; empty without a value."""
+def _format_if_set(template: str, value: object) -> str:
+    """Return the template with the value in place of {}; empty if the value is empty."""
     return template.format(value) if value else ""
 
 
-def _not_for_sale(kinds: Sequence[str], zones: Sequence[str], offered: Sequence[str]) -> str:
-    where = _optional(" in {}", join_names(zones, "or"))
+def _describe_not_for_sale(
+    kinds: Sequence[str], zones: Sequence[str], offered: Sequence[str]
+) -> str:
+    """Say that no machine is on offer in the `zones` and with the capacity types in `kinds`.
+
+    `offered` has the zones that are on offer, if none of them is wanted.
+    """
+    where = _format_if_set(" in {}", join_names(zones, "or"))
     if offered:
         return f"it has no subnet{where}, only in {join_names(offered)}"
-    return f"there is no {_optional('{} ', join_names(kinds, 'or'))}capacity for sale{where}"
+    return f"there is no {_format_if_set('{} ', join_names(kinds, 'or'))}capacity for sale{where}"
 
 
-def _sold_out(kinds: Sequence[str], launches: int, error: str) -> str:
+def _describe_sold_out(kinds: Sequence[str], launches: int, error: str) -> str:
+    """Say that the cloud has refused launches. `kinds` are their capacity types, such as spot."""
     kind = f"{kinds[0]} " if len(kinds) == 1 else ""
-    quote = _optional(' ("{}")', error)
+    quote = _format_if_set(' ("{}")', error)
     return f"the cloud has refused its last {launches} {kind}launches{quote}"
 
 
-def _cause(cause: Cause) -> str:
+def _describe_cause(cause: Cause) -> str:
     return "; ".join(cause.clauses())
 
 
-def _backoff(cause: str) -> Callable[..., str]:
-    return lambda error: f"it is in backoff, since {cause}{_optional(' ({})', error)}"
+def _backoff_wording(cause: str) -> Callable[..., str]:
+    """Return the wording for a node group in backoff, as a function of the cloud's error."""
+    return lambda error: f"it is in backoff, since {cause}{_format_if_set(' ({})', error)}"
 
 
 _IGNORES_EXPENDABLE: Final = f"it ignores pods with a priority below {EXPENDABLE_PRIORITY_CUTOFF}"
-_NO_TEMPLATE: Final = ", so the labels, taints and size of a new one are not known"
-_IN_USE: Final = "limits.{resource} is {limit} with {used} in use, and the smallest type"
+_SO_NEW_NODE_IS_UNKNOWN: Final = ", so the labels, taints and size of a new one are not known"
+_LIMIT_AND_USAGE: Final = "limits.{resource} is {limit} with {used} in use, and the smallest type"
 _WORDS: Final[Mapping[Why, str | Callable[..., str]]] = {
     Why.QUOTED: "{text}",
-    Why.CAUSE: _cause,
+    Why.CAUSE: _describe_cause,
     Why.DAEMON_POD: "it leaves pods of DaemonSets and static pods alone",
     Why.AWAITS_PREEMPTION: "the pod waits for a preemption",
     Why.AVOIDS_KARPENTER: f"it ignores pods that require or prefer nodes without {NODE_POOL}",
@@ -75,7 +90,7 @@ _WORDS: Final[Mapping[Why, str | Callable[..., str]]] = {
     Why.ZONES_NOT_READ: "its zones are not known, since {kind} {name} was not read",
     Why.LABEL_NOT_KNOWN: "the value of {label} is not known for its instance types",
     Why.OTHER_PROVIDER: lambda group: (
-        f"kschedx does not know its provider{_optional(', {}', group)}"
+        f"kschedx does not know its provider{_format_if_set(', {}', group)}"
     ),
     Why.STATUS_NOT_READ: "its status was not read, and may list pools without nodes",
     Why.GROUPS_ON_DEMAND: (
@@ -96,10 +111,10 @@ _WORDS: Final[Mapping[Why, str | Callable[..., str]]] = {
     Why.WINNER_UNKNOWN: (
         "other waiting pods need it too, and it is not known which of them get a node"
     ),
-    Why.NO_NODES: "it has no nodes" + _NO_TEMPLATE,
-    Why.NO_READY_NODE: "none of its nodes is ready" + _NO_TEMPLATE,
-    Why.NODES_NOT_MATCHED: "nothing shows which nodes are its own" + _NO_TEMPLATE,
-    Why.FIRST_NODES_STARTING: "its first nodes are starting" + _NO_TEMPLATE,
+    Why.NO_NODES: "it has no nodes" + _SO_NEW_NODE_IS_UNKNOWN,
+    Why.NO_READY_NODE: "none of its nodes is ready" + _SO_NEW_NODE_IS_UNKNOWN,
+    Why.NODES_NOT_MATCHED: "nothing shows which nodes are its own" + _SO_NEW_NODE_IS_UNKNOWN,
+    Why.FIRST_NODES_STARTING: "its first nodes are starting" + _SO_NEW_NODE_IS_UNKNOWN,
     Why.IN_OTHER_ZONE: "it is in zone {zone}, and the pod needs another",
     Why.OTHER_POOL_SELECTED: "the pod selects another pool",
     Why.TAINT_IN_EVENTS: "the autoscaler's events name the taint {key}={value} for it",
@@ -109,9 +124,9 @@ _WORDS: Final[Mapping[Why, str | Callable[..., str]]] = {
         f"{'its pool' if pool else 'it'} is at its maximum of {format_count(maximum, 'node')}"
     ),
     Why.BACKOFF_FOR_TIMEOUT: "it is in backoff, since its last new nodes did not join in time",
-    Why.BACKOFF_FOR_QUOTA: _backoff("a quota of the cloud is exceeded"),
-    Why.BACKOFF_FOR_STOCK: _backoff("the cloud has no such machine now"),
-    Why.BACKOFF_FOR_FAULT: _backoff("the cloud refused it a node"),
+    Why.BACKOFF_FOR_QUOTA: _backoff_wording("a quota of the cloud is exceeded"),
+    Why.BACKOFF_FOR_STOCK: _backoff_wording("the cloud has no such machine now"),
+    Why.BACKOFF_FOR_FAULT: _backoff_wording("the cloud refused it a node"),
     Why.SKIPPED_BUT_SUITS: "{reason}",
     Why.NEW_NODE_REJECTS: "a new node would not take the pod: {reason}",
     Why.REJECTS_AFTER_OTHERS: (
@@ -148,12 +163,13 @@ _WORDS: Final[Mapping[Why, str | Callable[..., str]]] = {
     Why.NOT_IN: "not in ({text})",
     Why.NODE_LIMIT: "limits.nodes is {limit}, all in use",
     Why.LIMIT_OF_ZERO: "limits.{resource} is {limit}, so it makes no nodes",
-    Why.LIMIT: _IN_USE + " has {smallest}",
-    Why.LIMIT_FOR_POD: _IN_USE + " for the pod has {smallest}",
+    Why.LIMIT: _LIMIT_AND_USAGE + " has {smallest}",
+    Why.LIMIT_FOR_POD: _LIMIT_AND_USAGE + " for the pod has {smallest}",
     Why.LIMITS: "every instance type would exceed its limits",
     Why.TOO_MANY_VOLUMES: "no instance type can attach so many volumes",
     Why.NO_DOMAIN: lambda rule, label, counts: (
-        f"{rule} allows no {label} that its nodes can have{_optional(': {}', join_names(counts))}"
+        f"{rule} allows no {label} that its nodes can have"
+        f"{_format_if_set(': {}', join_names(counts))}"
     ),
     Why.DOMAIN_HAS: "{domain} has {count}",
     Why.NO_PLACE: "its nodes can be in no place that the pod's topology rules allow",
@@ -163,16 +179,16 @@ _WORDS: Final[Mapping[Why, str | Callable[..., str]]] = {
     Why.NO_TYPE_HAS_ALL: lambda count: (
         f"none of {format_count(count, 'instance type')} has all labels"
     ),
-    Why.NOT_FOR_SALE: _not_for_sale,
+    Why.NOT_FOR_SALE: _describe_not_for_sale,
     Why.RESOURCE_UNKNOWN: "none of its instance types is known to have {resource}",
     Why.TOO_LARGE: lambda resource, asked, daemons, largest: (
-        f"the pod needs {asked} {resource}{_optional(' and DaemonSets {}', daemons)}, "
+        f"the pod needs {asked} {resource}{_format_if_set(' and DaemonSets {}', daemons)}, "
         f"but the largest type has {largest} for pods"
     ),
     Why.TOO_LARGE_TOGETHER: "no instance type has enough of everything",
-    Why.SOLD_OUT: _sold_out,
+    Why.SOLD_OUT: _describe_sold_out,
     Why.LAUNCHES_FAILED: lambda pool, error: (
-        f"the last launches of NodePool {pool} failed{_optional(': {}', error)}"
+        f"the last launches of NodePool {pool} failed{_format_if_set(': {}', error)}"
     ),
     Why.NEVER_JOINED: "the last machines of NodePool {pool} never joined the cluster",
     Why.SCHEDULER_REJECTS: "the scheduler would not put the pod on it: {reason}",
@@ -192,3 +208,7 @@ _WORDS: Final[Mapping[Why, str | Callable[..., str]]] = {
         "Karpenter's own event lists three possible causes; the one above is the true one"
     ),
 }
+"""The wording of each kind of reason: a format string, or a function that returns the clause.
+
+Both get the reason's values by name.
+"""

@@ -1,4 +1,10 @@
-"""The clause of a verdict on an autoscaler whose refusal is what keeps a pod Pending."""
+"""Says in a few words why the autoscaler adds no node, for the first sentence of an answer.
+
+In "the nodes have too little free cpu, and pool general is at its maximum size", the second clause
+comes from here. It rests on the autoscaler's own event if the report has one, and otherwise on
+kschedx's *forecast*, in which `nearest` is the pool that comes closest to adding a node. An
+*obstacle* is a limit or a failure that stops a pool that would suit the pod.
+"""
 
 from kschedx.base.words import join_names
 from kschedx.diagnosis.explain.autoscaling.cloud_errors import quota_name
@@ -14,12 +20,17 @@ from kschedx.replay.autoscalers.scale_up import Obstacle
 def refusal_clause(evidence: Evidence) -> str:
     """Return why the autoscaler adds no node, if that is the deciding cause; otherwise "".
 
-    A limit beside full nodes is left to `limit_clause`, as the pod's request may be the cause.
+    If the existing nodes lack room and the autoscaler is at a limit, the pod's own request may be
+    the real cause. That case is left to `limit_clause`.
     """
     scale_up = evidence.scale_up
     if scale_up is None or (scale_up.obstacle is Obstacle.LIMIT and evidence.shortage is not None):
         return ""
-    return held_back_clause(scale_up, evidence) if scale_up.obstacle else _unsuitable_pool(scale_up)
+    return (
+        held_back_clause(scale_up, evidence)
+        if scale_up.obstacle
+        else _unsuitable_pool_clause(scale_up)
+    )
 
 
 def limit_clause(evidence: Evidence) -> str:
@@ -34,9 +45,10 @@ def limit_clause(evidence: Evidence) -> str:
 
 
 def is_outside_node_pools(evidence: Evidence) -> bool:
-    """Return whether the pod waits for room on nodes that it selects, and that Karpenter lacks.
+    """Return whether the pod waits for room on nodes that Karpenter does not manage.
 
-    No NodePool is to blame then, although each has a reason to refuse the pod.
+    The pod selects such nodes, and no NodePool. So no NodePool is to blame, although each has a
+    reason to refuse the pod.
     """
     scale_up = evidence.scale_up
     nodes = evidence.cluster.nodes
@@ -45,6 +57,7 @@ def is_outside_node_pools(evidence: Evidence) -> bool:
     forecast = scale_up.forecast
     if scale_up.event or forecast.reason or any(pool.is_selected for pool in forecast.own_pools):
         return False
+    # The usable nodes are those that no permanent cause, such as a label, rules out.
     usable = [name for group in evidence.left if not group.stage.permanent for name in group.nodes]
     return bool(usable) and all(NODE_POOL not in nodes[name].labels for name in usable)
 
@@ -72,6 +85,7 @@ def held_back_clause(scale_up: ScaleUpReport, evidence: Evidence) -> str:
             return "the cloud has no capacity for a new node"
         case Obstacle.NOT_READY, _:
             return f"{autoscaler} adds none to a pool that is not ready"
+        # ONCE_READY and SKIPPED_BUT_SUITS wrap the reason of a pool that would take the pod.
         case _, Reason(why=Why.ONCE_READY) if nearest:
             return f"NodePool {nearest.name} is not ready"
         case _, Reason(Why.SKIPPED_BUT_SUITS, {"reason": Reason(Why.BACKOFF_FOR_TIMEOUT)}):
@@ -95,14 +109,15 @@ def is_at_maximum_size(scale_up: ScaleUpReport) -> bool:
 def _maximum_clause(scale_up: ScaleUpReport, evidence: Evidence) -> str:
     """Return a clause such as "pool general is at its maximum size"."""
     if scale_up.event is not None:
+        # The event does not name the pool, which is certain only if the pod can use just one.
         target_pools = evidence.target_pools
         pools = target_pools.all_pools.containing(target_pools.open_nodes)
         if len(pools) == 1 and pools[0].is_labelled:
             return f"pool {pools[0].name} is at its maximum size"
         return f"{scale_up.autoscaler} reports a pool at its maximum size"
     names = list(maximum_sizes(scale_up))
-    which = f"pool {names[0]}" if len(names) == 1 else "each node group that suits it"
-    return f"{which} is at its maximum size"
+    subject = f"pool {names[0]}" if len(names) == 1 else "each node group that suits it"
+    return f"{subject} is at its maximum size"
 
 
 def maximum_sizes(scale_up: ScaleUpReport) -> dict[str, int]:
@@ -114,12 +129,13 @@ def maximum_sizes(scale_up: ScaleUpReport) -> dict[str, int]:
                 Why.SKIPPED_BUT_SUITS,
                 {"reason": Reason(Why.AT_MAXIMUM, {"maximum": int(maximum), "pool": str(pool)})},
             ):
+                # `pool` is set if the node groups of several zones share one maximum.
                 sizes[pool or answer.name] = maximum
     return sizes
 
 
 def pool_fault(scale_up: ScaleUpReport) -> str:
-    """Return the message of a NodePool that is not ready, such as on a missing image; else ""."""
+    """Return why the pod's NodePool is not ready, such as a missing image; otherwise ""."""
     nearest = None if scale_up.event else scale_up.forecast.nearest
     match nearest and nearest.reason:
         case Reason(Why.ONCE_READY, {"reason": Reason(Why.NOT_READY, {"state": str(message)})}):
@@ -127,8 +143,11 @@ def pool_fault(scale_up: ScaleUpReport) -> str:
     return ""
 
 
-def _unsuitable_pool(scale_up: ScaleUpReport) -> str:
-    """Return why the NodePool that the pod is meant for has no node for it; else empty."""
+def _unsuitable_pool_clause(scale_up: ScaleUpReport) -> str:
+    """Return why Karpenter's NodePool for the pod can make no node that suits it.
+
+    Return "" unless the pod selects that NodePool and tolerates its taints.
+    """
     if (nearest := scale_up.unsuitable_pool) is None:
         return ""
     if not any(pool.name == nearest.name and pool.suits for pool in scale_up.forecast.own_pools):

@@ -1,4 +1,10 @@
-"""What an autoscaler does about a pod, in words. It is published as `scaleUp`."""
+"""The report on whether an autoscaler adds a node for a Pending pod, and if not, why.
+
+`ScaleUpReport` wraps the *forecast*, which kschedx's model of Karpenter or Cluster Autoscaler has
+computed, and puts it into words. If the real autoscaler has sent an event that says otherwise, the
+event wins. JSON output has the report as `scaleUp`, with its `@published` properties and without
+its `Hidden` fields. An *obstacle* is a limit or a failure that stops a suitable group.
+"""
 
 from collections.abc import Mapping
 
@@ -24,10 +30,11 @@ class ScaleUpEvent(Record):
     adds: bool
     """Whether the event says that a node is on its way."""
     summary: Hidden[str] = ""
-    """The `message` without the event's own words; empty if it has none."""
+    """A shorter `message` that does not quote the event; empty if `message` is to be used."""
     report: Hidden[Reported | None] = None
     """The part of the event that is about the pod's pools, if its words are worth quoting."""
     obstacle: Hidden[Obstacle | None] = None
+    """The limit or failure that the event reports; None if it reports neither."""
     mismatch: Hidden[str] = ""
     """The pod's requirements that no node group meets, such as "volume and node selector"."""
     taint: Hidden[str] = ""
@@ -35,15 +42,15 @@ class ScaleUpEvent(Record):
     taint_key: Hidden[str] = ""
     """The key of the first taint that the event names; empty if it names none."""
     names_selector: Hidden[bool] = False
-    """Whether the pod's node selector is among those requirements."""
+    """Whether the event says that a node group does not match the pod's node selector."""
     is_cluster_limit: Hidden[bool] = False
-    """Whether the obstacle is a limit that no node group's size lifts."""
+    """Whether the obstacle is a limit for the whole cluster, not the maximum of one node group."""
     unsuitable_groups: Hidden[int] = 0
-    """The number of node groups that the event says do not suit the pod, or a lower limit."""
+    """A lower bound on the number of node groups that the event calls unsuitable for the pod."""
     may_be_limit: Hidden[bool] = False
-    """Whether the event names a maximum, and nothing shows that it is that of the pod's pool."""
+    """Whether the event reports a group at its maximum, which may or may not be the pod's group."""
     is_repeated: Hidden[bool] = False
-    """Whether the event announces a node, as it has done again and again."""
+    """Whether the autoscaler has announced a node again and again, and the pod has got none."""
 
 
 class NewNode(Record):
@@ -76,6 +83,7 @@ class ScaleUpReport(Record):
     """The expected reaction of the cluster's autoscaler to a pod that fits no node."""
 
     forecast: Hidden[ScaleUp]
+    """What kschedx's model of the autoscaler would do for the pod."""
     event: ScaleUpEvent | None = None
     """The autoscaler's event on the pod, if it corrects or adds to the prediction; else null."""
     overdue: Hidden[bool] = False
@@ -83,11 +91,11 @@ class ScaleUpReport(Record):
     remarks: Hidden[tuple[str, ...]] = ()
     """The notes that come from events and from the search for fixes."""
     remedies: Hidden[Mapping[str, str]] = field(default_factory=dict)
-    """The change of each group that makes it add a node, by the group's name."""
+    """For each group's name, the change that would make that group add a node."""
     failure: Hidden[Reported | None] = None
     """The event that says why the autoscaler has failed or declined; None if none says more."""
     events_read: Hidden[tuple[Origin | None, ...]] = ()
-    """The events that the report has taken into account, so that no answer quotes them whole."""
+    """The events that the report already covers, so that the answer does not quote them again."""
 
     @published
     def autoscaler(self) -> str:
@@ -110,7 +118,7 @@ class ScaleUpReport(Record):
         if (node := self.forecast.node) is None:
             return None
         group = f"{self.groups} {join_names(node.pools, 'or')}"
-        return NewNode(group, node.instance_types, node.price, node.pods, _starting(node))
+        return NewNode(group, node.instance_types, node.price, node.pods, _name_starting_node(node))
 
     @published
     def trouble(self) -> str:
@@ -120,10 +128,10 @@ class ScaleUpReport(Record):
     @published
     def answers(self) -> tuple[GroupReport, ...]:
         """The result for each NodePool or node group, the pod's own first; empty with a node."""
-        in_order = sorted(self.forecast.answers, key=lambda each: not each.is_own)
-        return tuple(map(self._of_group, in_order))
+        in_order = sorted(self.forecast.answers, key=lambda answer: not answer.is_own)
+        return tuple(map(self._group_report, in_order))
 
-    def _of_group(self, answer: GroupAnswer) -> GroupReport:
+    def _group_report(self, answer: GroupAnswer) -> GroupReport:
         remedy = self.remedies.get(answer.name) or in_words(answer.remedy)
         return GroupReport(answer.name, in_words(answer.reason), answer.decided, remedy)
 
@@ -145,31 +153,39 @@ class ScaleUpReport(Record):
 
     @property
     def retries(self) -> bool:
+        """Whether the autoscaler has failed to add a node, and will try again."""
         return self.forecast.retries
 
     @property
     def undecided(self) -> bool:
+        """Whether too little is known to say if the autoscaler adds a node."""
         return self.event is None and self.forecast.undecided
 
     @property
     def obstacle(self) -> Obstacle | None:
+        """The limit or failure that stops the autoscaler from adding a node; None if none does."""
         return self.forecast.obstacle if self.event is None else self.event.obstacle
 
     @property
     def nearest(self) -> GroupReport | None:
+        """The result for the group that comes closest to adding a node; None if there is none."""
         nearest = self.forecast.nearest
-        return self._of_group(nearest) if nearest else None
+        return self._group_report(nearest) if nearest else None
 
     @property
     def unsuitable_pool(self) -> GroupAnswer | None:
-        """The pod's NodePool, if it adds no node because its nodes do not suit the pod."""
+        """The pod's NodePool, if it adds no node because its nodes do not suit the pod.
+
+        It is None unless the pod is meant for that NodePool and tolerates its taints.
+        """
         forecast = self.forecast
         nearest = self.forecast.nearest
         if nearest is None or self.adds is not False or self.obstacle or forecast.reason:
             return None
-        if all(pool.name != nearest.name or pool.untolerated for pool in forecast.own_pools):
-            return None
-        return nearest
+        is_own_and_tolerated = any(
+            pool.name == nearest.name and not pool.untolerated for pool in forecast.own_pools
+        )
+        return nearest if is_own_and_tolerated else None
 
     @property
     def has_joined(self) -> bool:
@@ -185,10 +201,12 @@ class ScaleUpReport(Record):
     def new_node(self) -> str:
         """The new node as text, such as "NodePool default, m5.xlarge or 11 other types"."""
         node = self.forecast.node
-        named = self.node
-        if node is None or named is None:
+        described = self.node
+        if node is None or described is None:
             return ""
-        text = f"{named.starting} of {named.group}" if named.starting else named.group
+        text = described.group
+        if described.starting:
+            text = f"{described.starting} of {text}"
         if node.instance_types:
             first, *others = node.instance_types
             text += f", {first}"
@@ -206,6 +224,7 @@ class ScaleUpReport(Record):
     @published
     def message(self) -> str:
         """One sentence that says whether the autoscaler would add a node."""
+        # `adds` is None if the outcome is uncertain, as when the new node may never join.
         if self.node is not None and self.adds:
             return f"{self.autoscaler} {self.verb} a node: {self.new_node}"
         if self.node is not None and (self.reported or self.event is not None):
@@ -222,7 +241,7 @@ class ScaleUpReport(Record):
 
     @property
     def headline(self) -> str:
-        """The autoscaler's reaction with its main reason, as a clause or sentence; may be empty."""
+        """The autoscaler's reaction with its main reason; empty for a DaemonSet or static pod."""
         if self.event is not None:
             return f"{self.autoscaler} {self.event.message}"
         if self.node is not None:
@@ -234,18 +253,19 @@ class ScaleUpReport(Record):
             but = f", but {self.trouble}" if self.trouble else ""
             return f"{self.autoscaler} {self.verb} a node{but}"
         if self.forecast.reason == Reason(Why.DAEMON_POD):
-            return ""  # nobody expects a new node for a pod that is tied to its own
+            return ""  # nobody expects a new node for a DaemonSet's pod or a static pod
         nearest = self.nearest
         if self.reason or nearest is None:
             return f"{self.autoscaler} adds no node: {self.reason or f'there is no {self.groups}'}"
         group = f"to {self.groups} {nearest.name}"
         if not nearest.decided:
+            # OTHERS stands for the node groups that the snapshot does not show.
             where = "" if nearest.name == OTHERS else f" {group}"
             return f"{self.autoscaler} may or may not add a node{where}: {nearest.reason}"
         return f"{self.autoscaler} adds no node {group}: {nearest.reason}"
 
 
-def _starting(node: ExpectedNode) -> str:
+def _name_starting_node(node: ExpectedNode) -> str:
     """Return words such as "NodeClaim default-x2k" or "3 new nodes"; empty if none is starting."""
     if not node.starting:
         return ""

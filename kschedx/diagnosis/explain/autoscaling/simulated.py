@@ -1,4 +1,8 @@
-"""What the autoscaler does about the pods that wait in a simulation, in words."""
+"""Says in words what the autoscaler does about the pods that wait in a simulation.
+
+If a simulated rollout or drain leaves a pod Pending, the user wants to know why no node was added
+for it. The `World` is the state of the simulated cluster, and a `LivePod` is one of its pods.
+"""
 
 from collections.abc import Iterable
 
@@ -17,20 +21,29 @@ def scale_up_in(world: World, pod: Pod) -> ScaleUpReport | None:
 
 
 def why_no_node(world: World, pods: Iterable[LivePod]) -> str:
-    """Return why the autoscaler adds no node for the first pending pod; empty if nothing says."""
-    live = next((pod for pod in pods if not pod.node), None)
-    answer = scale_up_in(world, live.pod) if live is not None else None
-    return "" if answer is None or answer.adds else answer.headline
+    """Return why the autoscaler adds no node for the first of these pods that has no node.
+
+    Return "" if all pods have a node, if there is no autoscaler, or if it does add a node.
+    """
+    pending = next((pod for pod in pods if not pod.node), None)
+    report = scale_up_in(world, pending.pod) if pending is not None else None
+    return "" if report is None or report.adds else report.headline
 
 
 def why_scale_up_is_unknown(world: World, pod: PodView) -> str:
-    """Return why it is unknown whether a pod gets a new node; empty if that is no question."""
+    """Return why it is unknown whether the pod gets a new node.
+
+    Return "" if the autoscaler's decision is known, or if the pod does not wait for a new node.
+    """
     forecast = unknown_scale_up(world, pod)
     return f"it fits no node, and {ScaleUpReport(forecast).headline}" if forecast else ""
 
 
 def not_checked_in(world: World) -> dict[str, str]:
-    """Return `world.not_checked`, with what is unknown about the autoscaler spelled out."""
+    """Return why the simulation cannot decide about some pods or workloads, by their keys.
+
+    This is `world.not_checked`, with a full reason wherever the autoscaler's decision is unknown.
+    """
     unknown = {
         key: f"it fits no node, and {ScaleUpReport(forecast).headline}"
         for key, forecast in world.unknown_scale_ups.items()

@@ -1,7 +1,10 @@
-"""The base class of diagnoses.
+"""The base classes of diagnoses, each of which recognizes and words one problem of a pod.
 
-A cause says why one node rejects a pod. A diagnosis explains the pod's state as a whole.
-Its fixes are in `kschedx.advice.proposers`.
+A *cause* says why one node rejects a pod. A *diagnosis* explains the pod's state as a whole, from
+the `Evidence` that kschedx has collected by replaying the scheduler. The answer begins with a
+*headline*, such as "web-1 is Pending: all 3 nodes have too little free cpu", which is made of
+`state` and `reason`. Labelled `rows` with the numbers follow. The fixes for a diagnosis are in
+`kschedx.advice.remedies`.
 """
 
 import re
@@ -41,12 +44,16 @@ class BaseDiagnosis(Record, Generic[E]):
     helps: ClassVar[str]
     """One or two sentences for the manual on what usually helps."""
     fixed_reason: ClassVar[str]
-    """The `reason`, if it needs no evidence. {node} stands for the attribute of that name."""
+    """The `reason`, if it needs no evidence. A name in braces, like {node}, inserts that field."""
     fixed_shared_reason: ClassVar[str] = ""
+    """The `shared_reason`, written like `fixed_reason`; empty to use the `reason`."""
 
     @classmethod
     def recognize(cls, evidence: E) -> Self | None:
-        """Return the diagnosis if it applies. Of a table, the first that applies wins."""
+        """Return the diagnosis if it applies, and otherwise None.
+
+        The diagnoses are tried in the order of a table, and the first that applies wins.
+        """
         raise NotImplementedError
 
     def reason(self, evidence: E) -> str:
@@ -58,15 +65,15 @@ class BaseDiagnosis(Record, Generic[E]):
         return self.filled(self.fixed_shared_reason) or self.reason(evidence)
 
     def filled(self, text: str) -> str:
-        """Return the text with the values of the attributes that it names in braces."""
-        return re.sub(r"\{(\w+)\}", lambda name: str(getattr(self, name[1])), text)
+        """Return the text with each name in braces, such as {node}, replaced by that attribute."""
+        return re.sub(r"\{(\w+)\}", lambda match: str(getattr(self, match[1])), text)
 
     def origin(self, evidence: E) -> Origin | None:
-        """Return the field that reports the `reason`; None if no field says it."""
+        """Return the field of a Kubernetes object that reports the `reason`; None if none does."""
         return None
 
     def rows(self, evidence: E) -> Iterable[Row]:
-        """Yield the rows that decide: what the pod needs, and what the cluster has."""
+        """Yield the rows below the headline: what the pod needs, and what the cluster has."""
         return ()
 
 
@@ -76,24 +83,26 @@ class Diagnosis(BaseDiagnosis[Evidence]):
     is_fault: ClassVar[bool] = False
     """Whether something is wrong with a workload even if none of its pods is missing."""
     is_open: ClassVar[bool] = False
-    """Whether it names only a symptom, so a Warning or a failing condition may be the cause."""
+    """Whether the diagnosis names only a symptom, which a Warning or a condition may explain."""
     shows_if_tried: ClassVar[bool] = False
     """Whether the answer says what the scheduler would find if it tried the pod."""
     needs_nodes: ClassVar[bool] = False
     """Whether more nodes like those that the pod may use are the usual remedy."""
     may_need_nodes: ClassVar[bool] = False
-    """Whether more such nodes are one remedy, so a pool's maximum is a part of the cause."""
+    """Whether more nodes are one of several remedies, so that a pool's maximum is worth naming."""
     fixed_state: ClassVar[str] = ""
+    """The `state`, written like `fixed_reason`, as in "is Pending on {node}"; empty by default."""
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterable[Remark]:
-        """Yield remarks for --details. It is called even if the pod gets another diagnosis."""
+        """Yield remarks for --details. This is called even if the pod gets another diagnosis."""
         return ()
 
     def state(self, evidence: Evidence) -> str:
         """Return the pod's state for the headline: "is Pending", "would be Pending" or similar."""
         if self.fixed_state or evidence.pod.metadata.uid:
             return self.filled(self.fixed_state) or "is Pending"
+        # A pod without a uid does not exist yet: it comes from a manifest or a simulation.
         is_undecided = evidence.situation is Situation.NOT_CHECKED
         return "may be Pending" if is_undecided else "would be Pending"
 
@@ -102,7 +111,7 @@ class Diagnosis(BaseDiagnosis[Evidence]):
         return False
 
     def autoscaler_clause(self, evidence: Evidence) -> str:
-        """Return the clause on the autoscaler that the verdict adds to the `reason`; often none."""
+        """Return the clause on the autoscaler that the headline adds to the `reason`; often ""."""
         at_limit = limit_clause(evidence) if self.needs_nodes or self.may_need_nodes else ""
         return at_limit or refusal_clause(evidence)
 
@@ -111,7 +120,7 @@ class Diagnosis(BaseDiagnosis[Evidence]):
         return ()
 
     def foreign_rule(self, evidence: Evidence) -> ForeignRule | None:
-        """Return the difference from the pod's template that the answer adds to the rows."""
+        """Return a rule that blocks the pod and in which it differs from its template; or None."""
         return next(iter(foreign_rules(evidence)), None)
 
     def short_resource(self, evidence: Evidence) -> tuple[str, str] | None:
@@ -127,7 +136,10 @@ class Diagnosis(BaseDiagnosis[Evidence]):
         return ()
 
     def repair(self, evidence: Evidence) -> Repair | None:
-        """Return the assumption that this cause is gone, if the pod may have a second one."""
+        """Return a change that removes this problem, to test whether the pod has a second one.
+
+        Return None if there is no such change to test.
+        """
         if meant := next(iter(self.meant_values(evidence)), None):
             return repair_by(meant.apply_to_pod)
         return repair_of_claims(evidence) or repair_of_nodes(evidence)

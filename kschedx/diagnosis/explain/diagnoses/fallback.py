@@ -1,4 +1,11 @@
-"""The diagnoses for a pod to which nothing more specific applies."""
+"""The last resort: two diagnoses for a Pending pod to which nothing more specific applies.
+
+They repeat the scheduler's own *causes*, its typed reasons for rejecting the pod. `MixedCauses` is
+for causes on nodes, and `OtherCause` for those that stop the pod before any node is checked.
+`evidence.funnel.left` groups the nodes by their main cause, and its last group passes the most
+checks. `reason` is the clause for the answer's first sentence, and `shared_reason` that for a list
+of many pods.
+"""
 
 from collections.abc import Iterator
 from typing import Final, Self
@@ -39,29 +46,36 @@ class MixedCauses(Diagnosis):
         return clause_on(closest.nodes, describe_rejection(closest, evidence), evidence)
 
     def shared_reason(self, evidence: Evidence) -> str:
-        left = evidence.funnel.left
-        words = ("one of its nodes", "some of its nodes") if left[1:] else ("its node", "its nodes")
-        return f"{inflect(len(left[-1].nodes), *words)} {describe_rejection(left[-1], evidence)}"
+        groups = evidence.funnel.left
+        closest = groups[-1]
+        if len(groups) > 1:
+            nodes = inflect(len(closest.nodes), "one of its nodes", "some of its nodes")
+        else:
+            nodes = inflect(len(closest.nodes), "its node", "its nodes")
+        return f"{nodes} {describe_rejection(closest, evidence)}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         *others, closest = evidence.funnel.left
         yield _example_row(closest)
         yield from (_example_row(group).as_detail() for group in others)
-        if closest.stage.permanent:
-            yield from rejection_rows((n for group in others for n in group.nodes), evidence)
+        if closest.stage.permanent:  # even the closest nodes are ruled out, as by a label
+            yield from rejection_rows((node for group in others for node in group.nodes), evidence)
             yield from excluded_rows(evidence)
         else:
             yield from node_rows(evidence, covered=closest.nodes)
 
 
 def _example_row(group: RejectionGroup) -> Row:
+    """Return a row with the full cause on the first node of the group."""
     example = inflect(len(group.nodes), "", ", for example")
     text = f"on {group.nodes[0]}{example}: {', and '.join(group.cause.clauses())}"
     return Row(Label.WHY, text, is_replayed=True)
 
 
 _MAX_EVENTS: Final = 3
+"""The maximum number of events that are quoted for one object."""
 _MAX_CAUSES: Final = 2
+"""The maximum number of rows on causes that are shown without --details."""
 
 
 class OtherCause(Diagnosis):
@@ -81,14 +95,13 @@ class OtherCause(Diagnosis):
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
         """Yield remarks that quote the newest events about problems of the pod or its claims."""
         for item in event_subjects([evidence.pod], evidence.snapshot):
-            events = (
-                reported
-                for reported in events_of(evidence.snapshot, item)
-                if reported.warning or reported.phrases
-            )
-            for event in [reported for reported in events if reported.reason != "FailedScheduling"][
-                :_MAX_EVENTS
-            ]:
+            # `phrases` are the error phrases that kschedx recognizes in an event's message.
+            problems = [
+                event
+                for event in events_of(evidence.snapshot, item)
+                if (event.warning or event.phrases) and event.reason != "FailedScheduling"
+            ]
+            for event in problems[:_MAX_EVENTS]:
                 times = f", {event.times} times" if event.times > 1 else ""
                 text = f": {event.text}" if event.text else ""
                 whose = "the pod" if item is evidence.pod else f"claim {item.name}"
@@ -100,17 +113,19 @@ class OtherCause(Diagnosis):
         if not causes:
             has_nodes = evidence.attempt.node_count
             return "the replay shows no cause" if has_nodes else "the cluster has no nodes"
-        if causes[0].clauses()[1:]:
+        if len(causes[0].clauses()) > 1:  # too long for the first sentence, so `rows` has it
             return "the scheduler rejects it before it checks any node"
         return causes[0].sentence()
 
     def shared_reason(self, evidence: Evidence) -> str:
         causes = early_causes(evidence)
-        is_plain = causes and not causes[0].clauses()[1:]
-        return causes[0].shared_sentence() if is_plain else self.reason(evidence)
+        if causes and len(causes[0].clauses()) <= 1:
+            return causes[0].shared_sentence()
+        return self.reason(evidence)
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        causes = list(dict.fromkeys(cause.clauses() for cause in early_causes(evidence)))
-        is_in_verdict = causes and not causes[0][1:]
-        for place, clauses in enumerate(causes[1:] if is_in_verdict else causes):
-            yield Row(Label.WHY, ", and ".join(clauses), is_detail=place >= _MAX_CAUSES)
+        clauses_by_cause = list(dict.fromkeys(cause.clauses() for cause in early_causes(evidence)))
+        if clauses_by_cause and len(clauses_by_cause[0]) <= 1:
+            del clauses_by_cause[0]  # the `reason` has this cause already
+        for position, clauses in enumerate(clauses_by_cause):
+            yield Row(Label.WHY, ", and ".join(clauses), is_detail=position >= _MAX_CAUSES)

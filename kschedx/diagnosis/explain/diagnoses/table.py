@@ -1,4 +1,10 @@
-"""The table of the diagnoses of a pod, in the order in which they are tried."""
+"""The table of the diagnoses of a pod, in the order in which they are tried.
+
+A diagnosis is a class that recognizes one problem, such as a missing claim, in the evidence about a
+pod. `diagnose` returns the first one that applies, so specific diagnoses come before general ones.
+To keep the program's start fast, many are listed by name, and are imported only if a cheap test
+shows that they may apply. For example, `_for_storage(...)` needs a pod with storage.
+"""
 
 from collections.abc import Callable, Iterable, Iterator
 from functools import cache
@@ -30,31 +36,42 @@ from kschedx.replay.engine.causes import neighbours
 from kschedx.replay.engine.causes.room import HostPortTaken
 
 
-class _Rare(Record):
-    """A diagnosis that is loaded only for the pods to which it may apply."""
+class _LazyDiagnosis(Record):
+    """A diagnosis whose module is imported only for the pods to which it may apply."""
 
     kind: Deferred[type[Diagnosis]]
     may_apply: Callable[[Evidence], bool]
 
 
-def _only_if(may_apply: Callable[[Evidence], bool], folder: str) -> Callable[[str], _Rare]:
-    return lambda name: _Rare(Deferred(f"{__package__}.{folder}.{name}"), may_apply)
+def _lazy_entries(
+    may_apply: Callable[[Evidence], bool], folder: str
+) -> Callable[[str], _LazyDiagnosis]:
+    """Return a function that makes a table entry from a name such as "in_use.VolumeInUse".
+
+    The name is relative to the subpackage `folder`. The entry counts only if `may_apply` is true.
+    """
+    return lambda name: _LazyDiagnosis(Deferred(f"{__package__}.{folder}.{name}"), may_apply)
 
 
 def _asks_for_devices(evidence: Evidence) -> bool:
-    pod = evidence.attempt.pod
-    served = pod.spec_requests if evidence.snapshot.all(DEVICE_CLASS.if_loaded) else ()
-    return bool(pod.pod.spec.resource_claims) or any("/" in name for name in served)
+    """Return whether the pod may get devices through Dynamic Resource Allocation."""
+    view = evidence.attempt.pod
+    # A DeviceClass can also serve an extended resource, such as example.com/gpu.
+    resources = view.spec_requests if evidence.snapshot.all(DEVICE_CLASS.if_loaded) else ()
+    return bool(view.pod.spec.resource_claims) or any("/" in name for name in resources)
 
 
 def _has_storage(evidence: Evidence) -> bool:
+    """Return whether the pod has a volume that may need storage, such as a claim."""
+    # A volume that equals `Volume(name)` has no source that kschedx reads.
     return any(
         volume != Volume(volume.name) and not (volume.projected or volume.empty_dir is not None)
         for volume in evidence.pod.spec.volumes
     )
 
 
-def _meets_other_pods(evidence: Evidence) -> bool:
+def _conflicts_with_other_pods(evidence: Evidence) -> bool:
+    """Return whether a node rejects the pod for a host port, inter-pod affinity or spreading."""
     return any(
         isinstance(cause, HostPortTaken) or type(cause).__module__ == neighbours.__name__
         for group in evidence.attempt.grouped.alike
@@ -62,16 +79,19 @@ def _meets_other_pods(evidence: Evidence) -> bool:
     )
 
 
-_for_devices = _only_if(_asks_for_devices, "devices")
-_for_storage = _only_if(_has_storage, "storage")
-_for_storage_on_node = _only_if(lambda evidence: bool(evidence.pod.spec.node_name), "storage")
-_for_neighbours = _only_if(_meets_other_pods, "neighbours")
-_for_placed = _only_if(lambda evidence: evidence.placement is not None, "kubelet")
-_for_volcano = _only_if(lambda evidence: evidence.attempt.batch is not None, "scheduler")
-_for_gaps = _only_if(lambda evidence: not evidence.replayed or bool(evidence.gap), "scheduler")
+_for_devices = _lazy_entries(_asks_for_devices, "devices")
+_for_storage = _lazy_entries(_has_storage, "storage")
+_for_storage_on_node = _lazy_entries(lambda evidence: bool(evidence.pod.spec.node_name), "storage")
+_for_neighbours = _lazy_entries(_conflicts_with_other_pods, "neighbours")
+_for_placed = _lazy_entries(lambda evidence: evidence.placement is not None, "kubelet")
+_for_volcano = _lazy_entries(lambda evidence: evidence.attempt.batch is not None, "scheduler")
+# These are for an input that lacks the nodes, or fields that a replay of the scheduler needs.
+_for_incomplete_input = _lazy_entries(
+    lambda evidence: not evidence.replayed or bool(evidence.gap), "scheduler"
+)
 
-DIAGNOSES: Final[tuple[type[Diagnosis] | _Rare, ...]] = (
-    _for_gaps("not_replayed.FieldsNotRead"),
+DIAGNOSES: Final[tuple[type[Diagnosis] | _LazyDiagnosis, ...]] = (
+    _for_incomplete_input("not_replayed.FieldsNotRead"),
     # The pod has a node, has ended or is being deleted.
     not_pending.RejectedByKubelet,
     not_pending.Finished,
@@ -97,7 +117,7 @@ DIAGNOSES: Final[tuple[type[Diagnosis] | _Rare, ...]] = (
     # What a provisioner has reported counts even if the replay cannot decide.
     _for_storage("provisioners.ProvisioningFailed"),
     # The scheduler does not try the pod, or the replay cannot decide.
-    _for_gaps("not_replayed.NodesNotRead"),
+    _for_incomplete_input("not_replayed.NodesNotRead"),
     other_schedulers.FargateRefuses,
     other_schedulers.OtherScheduler,
     other_schedulers.UnknownScheduler,
@@ -202,27 +222,31 @@ DIAGNOSES: Final[tuple[type[Diagnosis] | _Rare, ...]] = (
 
 def diagnose(evidence: Evidence) -> Diagnosis:
     """Return the first diagnosis that applies to the pod, or to the object that is asked about."""
-    kinds = _table(evidence)
-    return next(found for kind in kinds if (found := kind.recognize(evidence)) is not None)
+    results = (kind.recognize(evidence) for kind in _diagnoses_to_try(evidence))
+    return next(diagnosis for diagnosis in results if diagnosis is not None)
 
 
 def all_remarks(evidence: Evidence) -> tuple[Remark, ...]:
     """Return the remarks of all diagnoses about the pod, without duplicates."""
-    return deduplicate(remark for kind in _table(evidence) for remark in kind.remarks(evidence))
+    kinds = _diagnoses_to_try(evidence)
+    return deduplicate(remark for kind in kinds for remark in kind.remarks(evidence))
 
 
 def pod_diagnoses(evidence: Evidence | None = None) -> Iterator[type[Diagnosis]]:
     """Yield the diagnoses that may apply to a pod, in order. Without evidence, yield all."""
-    may_apply = cache(lambda test: evidence is None or test(evidence))
-    for row in DIAGNOSES:
-        if not isinstance(row, _Rare):
-            yield row
-        elif may_apply(row.may_apply):
-            yield row.kind.value
+    # Many entries share a test, so each test runs only once.
+    passes = cache(lambda test: evidence is None or test(evidence))
+    for entry in DIAGNOSES:
+        if not isinstance(entry, _LazyDiagnosis):
+            yield entry
+        elif passes(entry.may_apply):
+            yield entry.kind.value  # this imports the module
 
 
-def _table(evidence: Evidence) -> Iterable[type[Diagnosis]]:
+def _diagnoses_to_try(evidence: Evidence) -> Iterable[type[Diagnosis]]:
+    """Return the diagnoses to try: those of a pod, or those of a workload or other object."""
     if evidence.gap is not None and evidence.gap.matches_no_node:
+        # The input lacks the pod's rules, but the scheduler's message proves that no node matches.
         return (labels.NoMatchingNode,)
     if evidence.subject is None:
         return pod_diagnoses(evidence)

@@ -1,4 +1,11 @@
-"""The diagnoses for a pod that needs what old or terminating pods hold."""
+"""The diagnoses for a Pending pod that needs what old or terminating pods still hold.
+
+For example, the new pod of a rollout needs the GPU of the old pod, which stays until the new one is
+Ready. Each class recognizes one such problem in the `Evidence`, which has the scheduler's replayed
+attempt and *what-if* results, such as whether the pod fits without the old pods. `reason` is the
+clause for the answer's first sentence, `rows` are the labelled lines below it, and `outlook` says
+what happens if nobody acts.
+"""
 
 from collections.abc import Iterable, Iterator
 from typing import Self
@@ -82,52 +89,65 @@ class RolloutStuck(Diagnosis):
         if not causes:
             return None
         code = _main_cause(causes).code
-        domains = _too_few_domains(evidence)
+        domains = _count_domains_if_too_few(evidence)
         return cls(deadlock.workload.name, node, code, pods, deadlock.max_unavailable, domains)
 
-    def _cause(self, evidence: Evidence) -> Cause:
+    def _blocking_cause(self, evidence: Evidence) -> Cause:
+        """Return why `node` rejects the new pod while the old pods run."""
         return _main_cause(evidence.causes.by_node[self.node])
 
     def reason(self, evidence: Evidence) -> str:
         count = len(self.old_pods)
-        old = f"the old {inflect(count, 'pod', 'pods')} of its rollout"
-        holds = f"{old} {inflect(count, 'holds', 'hold')}"
-        match cause := self._cause(evidence):
+        old_pods = f"the old {inflect(count, 'pod', 'pods')} of its rollout"
+        old_pods_hold = f"{old_pods} {inflect(count, 'holds', 'hold')}"
+        match cause := self._blocking_cause(evidence):
             case InsufficientResource(resource=resource) if is_extended(resource):
-                unit = evidence.unit(resource)
-                nodes = evidence.cluster.nodes.values()
-                if sum(node.allocatable.get(resource, 0) for node in nodes) == 1:
-                    return f"{holds} the only {unit.noun_for(1)}"
-                if self._is_shared(resource, evidence):
-                    lack = f"no node{evidence.node_scope_text} has enough free {unit.noun}"
-                    return f"{lack} for the extra pod of its rollout"
-                return f"{holds} the {unit.noun} that it needs"
+                return self._extended_resource_clause(resource, old_pods_hold, evidence)
             case room.HostPortTaken(port=port):
-                return f"{holds} host port {port}"
+                return f"{old_pods_hold} host port {port}"
             case room.ClaimInUse(claim=claim):
-                return f"{holds} claim {evidence.name(claim)}"
+                return f"{old_pods_hold} claim {evidence.name(claim)}"
             case neighbours.PodToBeApartFrom() | neighbours.RepelledByPod():
-                also = f", and it has more replicas than {topology_noun(cause.topology_key)}s"
-                return f"anti-affinity keeps it away from {old}{also if self.domains else ''}"
+                text = f"anti-affinity keeps it away from {old_pods}"
+                if self.domains:
+                    text += f", and it has more replicas than {topology_noun(cause.topology_key)}s"
+                return text
             case neighbours.SkewTooLarge():
-                return _spread_clause(cause, old, evidence)
+                return _spread_clause(cause, old_pods, evidence)
         if isinstance(cause, TOO_FEW_DEVICES.if_loaded):
-            return f"{holds} the devices that it needs"
+            return f"{old_pods_hold} the devices that it needs"
         if _is_plain_room(cause):
-            return f"{_lack_of_room(evidence)} for the extra pod of its rollout"
-        return f"{old} {inflect(count, 'is', 'are')} in its way"
+            return f"{_describe_lack_of_room(evidence)} for the extra pod of its rollout"
+        return f"{old_pods} {inflect(count, 'is', 'are')} in its way"
+
+    def _extended_resource_clause(
+        self, resource: str, old_pods_hold: str, evidence: Evidence
+    ) -> str:
+        """Say who holds a resource such as GPUs. `old_pods_hold` is a subject with its verb."""
+        unit = evidence.unit(resource)
+        nodes = evidence.cluster.nodes.values()
+        if sum(node.allocatable.get(resource, 0) for node in nodes) == 1:
+            return f"{old_pods_hold} the only {unit.noun_for(1)}"
+        if self._is_held_by_others_too(resource, evidence):
+            return (
+                f"no node{evidence.node_scope_text} has enough free {unit.noun} "
+                "for the extra pod of its rollout"
+            )
+        return f"{old_pods_hold} the {unit.noun} that it needs"
 
     @staticmethod
-    def _is_shared(resource: str, evidence: Evidence) -> bool:
-        """Return whether all its nodes lack the resource, and other workloads hold some."""
+    def _is_held_by_others_too(resource: str, evidence: Evidence) -> bool:
+        """Return whether all usable nodes lack the resource, and other workloads hold some."""
         shortage = evidence.shortage
         if shortage is None or shortage.others or resource not in shortage.short_everywhere:
             return False
         pods = (pod for name in shortage.nodes for pod in evidence.cluster.nodes[name].pods)
-        return any(p.requests.get(resource) and not is_sibling(p.pod, evidence) for p in pods)
+        return any(
+            other.requests.get(resource) and not is_sibling(other.pod, evidence) for other in pods
+        )
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        cause = self._cause(evidence)
+        cause = self._blocking_cause(evidence)
         shortage = evidence.shortage
         funnel = evidence.funnel
         if shortage is not None and self.node in shortage.nodes:
@@ -136,8 +156,9 @@ class RolloutStuck(Diagnosis):
         else:
             yield from self._rows_on_old_pods(cause, evidence)
             yield from node_rows(evidence, covered=funnel.causes(type(cause), funnel.left))
+        # Also name the nodes that the pod cannot move to, because its volumes rule them out.
         unreachable = (group for group in funnel.excluded if group.stage is FunnelStage.VOLUMES)
-        yield from rejection_rows((n for group in unreachable for n in group.nodes), evidence)
+        yield from rejection_rows((node for group in unreachable for node in group.nodes), evidence)
         yield self._strategy_row(evidence)
         owner = evidence.template_owner
         if self.domains and owner is not None and isinstance(cause, neighbours.PodToBeApartFrom):
@@ -146,21 +167,28 @@ class RolloutStuck(Diagnosis):
             yield Row(Label.THEN, text)
 
     def _rows_on_old_pods(self, cause: Cause, evidence: Evidence) -> Iterator[Row]:
-        key = getattr(cause, "topology_key", HOSTNAME)
+        """Yield what the new pod needs, and where the old pods run."""
+        topology_key = getattr(cause, "topology_key", HOSTNAME)
         match cause:
             case room.HostPortTaken():
                 yield Row(Label.NEEDS, f"{cause.describe_port()}{source_of_ports(evidence)}")
             case neighbours.PodToBeApartFrom() | neighbours.RepelledByPod():
-                yield Row(Label.NEEDS, f"a {topology_noun(key)} without an old pod (anti-affinity)")
+                yield Row(
+                    Label.NEEDS,
+                    f"a {topology_noun(topology_key)} without an old pod (anti-affinity)",
+                )
             case neighbours.SkewTooLarge():
-                text = f"an even spread over {topology_noun(key)}s (maxSkew {cause.max_skew})"
+                text = (
+                    f"an even spread over {topology_noun(topology_key)}s (maxSkew {cause.max_skew})"
+                )
                 yield Row(Label.NEEDS, text)
         if isinstance(cause, TOO_FEW_DEVICES.if_loaded):
             yield Row(Label.NEEDS, cause.describe_requests())
-        where = location(map(node_of, pods_named(self.old_pods, evidence)), evidence, key)
+        where = location(map(node_of, pods_named(self.old_pods, evidence)), evidence, topology_key)
         yield Row(Label.FOUND, f"{inflect(len(self.old_pods), 'the old pod', 'old pods')} {where}")
 
     def _strategy_row(self, evidence: Evidence) -> Row:
+        """Return the row on why the rollout's strategy stops no old pod first."""
         assert evidence.what_if.deadlock is not None
         if because := evidence.what_if.deadlock.because:
             return Row(Label.STRATEGY, f"no old pod stops before the new one is Ready, {because}")
@@ -175,12 +203,14 @@ def _spread_clause(cause: neighbours.SkewTooLarge, old_pods: str, evidence: Evid
     if not tainted:
         return f"its spread rule also counts {old_pods}"
     domains = {evidence.cluster.nodes[name].labels[cause.topology_key] for name in tainted}
-    empty = inflect(len(domains), "an empty domain", "empty domains")
-    counted = f"{format_count(len(tainted), 'tainted node')} as {empty}"
-    return f"its spread rule counts {counted}, and also counts {old_pods}"
+    return (
+        f"its spread rule counts {format_count(len(tainted), 'tainted node')} "
+        f"as {inflect(len(domains), 'an empty domain', 'empty domains')}, "
+        f"and also counts {old_pods}"
+    )
 
 
-def _lack_of_room(evidence: Evidence) -> str:
+def _describe_lack_of_room(evidence: Evidence) -> str:
     """Say what all usable nodes lack, such as "no node of pool web has enough free memory"."""
     shortage = evidence.shortage
     if shortage is None or shortage.others or not shortage.short_everywhere:
@@ -195,54 +225,69 @@ def _lack_of_room(evidence: Evidence) -> str:
     return f"no node{evidence.node_scope_text} has {lacking}"
 
 
-def _too_few_domains(evidence: Evidence) -> int:
-    """Return the number of nodes or zones, if anti-affinity needs more of them; otherwise 0."""
-    causes = on_all_available(neighbours.PodToBeApartFrom, evidence)
-    keys = {cause.topology_key for cause in causes.values()}
+def _count_domains_if_too_few(evidence: Evidence) -> int:
+    """Return the number of usable nodes or zones, if the workload has more replicas than that.
+
+    This applies if anti-affinity allows only one replica in each of them. Otherwise, return 0.
+    """
+    cause_by_node = on_all_available(neighbours.PodToBeApartFrom, evidence)
+    topology_keys = {cause.topology_key for cause in cause_by_node.values()}
     view = evidence.attempt.pod
-    holders = pods_named((cause.pod for cause in causes.values()), evidence)
+    pods_in_the_way = pods_named((cause.pod for cause in cause_by_node.values()), evidence)
     owner = evidence.template_owner
-    if len(keys) != 1 or owner is None or not all(is_sibling(pod, evidence) for pod in holders):
+    if len(topology_keys) != 1 or owner is None:
         return 0
-    key = keys.pop()
+    if not all(is_sibling(pod, evidence) for pod in pods_in_the_way):
+        return 0
+    key = topology_keys.pop()
+    # The new replicas repel each other only if their rule selects the new pod itself.
     terms = (term for term in view.affinity.required_anti if term.topology_key == key)
     if not any(matches(term, view, evidence.cluster) for term in terms):
         return 0
-    count = len({evidence.cluster.nodes[node].labels.get(key) for node in causes})
-    return count if count < owner.replicas else 0
+    domain_count = len({evidence.cluster.nodes[node].labels.get(key) for node in cause_by_node})
+    return domain_count if domain_count < owner.replicas else 0
 
 
 def _is_plain_room(cause: Cause) -> bool:
-    """Return whether any pod that ends could free what is short, unlike a GPU or a host port."""
+    """Return whether the cause is a lack of ordinary room, such as cpu, memory or pod slots.
+
+    Any pod that ends could free that, unlike a GPU or a host port.
+    """
     if isinstance(cause, InsufficientResource):
         return not is_extended(cause.resource)
     return isinstance(cause, TooManyPods)
 
 
 def _main_cause(causes: Iterable[Cause]) -> Cause:
+    """Return the most specific cause: a GPU or a host port rather than a lack of cpu."""
     return min(causes, key=_is_plain_room)
 
 
 def leaving_pods(evidence: Evidence) -> tuple[tuple[str, ...], tuple[Pod, ...]]:
-    """Return (nodes, pods): nodes that will have room, and the terminating pods that hold it."""
+    """Return (nodes, pods): the nodes that will have room, and the terminating pods that hold it.
+
+    Both are empty unless the pod only has to wait for those pods to terminate.
+    """
     if evidence.situation is not Situation.WAITING_FOR_TERMINATING:
         return (), ()
     nodes: tuple[str, ...]
     nomination = evidence.nomination
-    after = evidence.what_if.after_terminating
+    after_terminating = evidence.what_if.after_terminating
+    # Prefer the nominated node, unless causes (`then`) remain there once the victims are gone.
     if nomination is not None and nomination.victims and not nomination.then:
         nodes = (nomination.node,)
         leaving = nomination.victims
     else:
-        assert after is not None
-        nodes = after.nodes
-        leaving = after.pods
+        assert after_terminating is not None
+        nodes = after_terminating.nodes
+        leaving = after_terminating.pods
     pods = evidence.snapshot.all(Pod)
-    return nodes, tuple(pods[each.pod.key] for each in leaving)
+    return nodes, tuple(pods[terminating.pod.key] for terminating in leaving)
 
 
 def seconds_overdue(pods: Iterable[Pod], evidence: Evidence) -> dict[str, int]:
     """Return the seconds since each pod's grace period ended; negative if it has not ended yet."""
+    # A pod's deletionTimestamp is the time at which its grace period ends.
     calendar = evidence.cluster.calendar
     return {pod.key: -(calendar.seconds(pod.metadata.deletion_timestamp) or 0) for pod in pods}
 
@@ -271,7 +316,9 @@ class TerminationStuck(Diagnosis):
     def recognize(cls, evidence: Evidence) -> Self | None:
         nodes, pods = leaving_pods(evidence)
         overdue = seconds_overdue(pods, evidence) if pods else {}
-        stuck = [p for p in pods if overdue[p.key] > RETRY_SECONDS or node_is_down(p, evidence)]
+        stuck = [
+            pod for pod in pods if overdue[pod.key] > RETRY_SECONDS or node_is_down(pod, evidence)
+        ]
         if not stuck:
             return None
         worst = max(stuck, key=lambda pod: overdue[pod.key])
@@ -283,11 +330,12 @@ class TerminationStuck(Diagnosis):
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         host = evidence.snapshot.all(Pod)[self.pod].spec.node_name
-        least = "" if evidence.snapshot.taken_at else "at least "
+        # If the snapshot's time is unknown, the newest timestamp in it stands for the present.
+        at_least = "" if evidence.snapshot.taken_at else "at least "
         pod = f"pod {evidence.name(self.pod)}"
         yield from rejection_rows([self.node], evidence)
         if self.overdue_seconds > RETRY_SECONDS:
-            ago = f"{least}{format_age(self.overdue_seconds)} ago"
+            ago = f"{at_least}{format_age(self.overdue_seconds)} ago"
             yield Row(Label.WHY, f"{pod} should have ended {ago}, but still counts on {host}")
         else:
             yield Row(Label.WHY, f"{pod} cannot end while its node {host} is down")
@@ -338,13 +386,13 @@ class WaitsForTermination(Diagnosis):
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         pods = [evidence.snapshot.all(Pod)[key] for key in self.pods]
-        left = -min(seconds_overdue(pods, evidence).values())
+        seconds_left = -min(seconds_overdue(pods, evidence).values())
         yield from rejection_rows(self.nodes, evidence)
         if self.nominated:
             yield _nomination_row(self.nodes[0])
-        if evidence.snapshot.taken_at and left > 0:
+        if evidence.snapshot.taken_at and seconds_left > 0:
             which = inflect(len(pods), "the", "the last")
-            yield Row(Label.WHY, f"{which} grace period ends in {format_duration(left)}")
+            yield Row(Label.WHY, f"{which} grace period ends in {format_duration(seconds_left)}")
 
     def outlook(self, evidence: Evidence) -> Outlook:
         outcome = evidence.waiting_outcome
@@ -384,7 +432,7 @@ class NominationOutdated(Diagnosis):
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         assert evidence.nomination is not None
         victims = evidence.nomination.victims
-        cause = evidence.nomination.then[0]
+        cause = evidence.nomination.then[0]  # the first cause that remains without the victims
         pods = name_pods((victim.pod.key for victim in victims), evidence)
         without = f", even without {pods}" if victims else ""
         groups = groups_of([self.node], evidence)

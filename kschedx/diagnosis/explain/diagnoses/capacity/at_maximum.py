@@ -1,4 +1,10 @@
-"""The diagnoses for nodes that run their maximum of pods, and an autoscaler that can add none."""
+"""The diagnoses for nodes that run their maximum of pods, and an autoscaler that can add none.
+
+A *pod slot* is one unit of a node's allocatable `pods`. If the slots are used up, the answer also
+looks for one group of pods that holds most of them, as pods that some program leaks would. Both
+diagnoses read `evidence.shortage`, which says what the pod's nodes lack. Their `lack` is the clause
+for the answer's first sentence, and `shared_reason` that for a list of many pods.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +33,7 @@ from kschedx.replay.autoscalers.scale_up import Obstacle
 from kschedx.replay.engine.causes.room import TooManyPods
 
 _MIN_PODS: Final = 10
-"""A smaller group is no sign of a leak, even if it fills a small node."""
+"""The smallest group of pods to name. Fewer are no sign of a leak, even if they fill a node."""
 _MAX_NODES: Final = 20
 """The number of nodes whose pods are counted, which keeps large clusters fast."""
 
@@ -43,44 +49,52 @@ class SlotHolders(Record):
     nodes: int
     """The number of nodes that were counted."""
     selector: str = ""
+    """The label that the pods have in common, as "key=value"; empty for an owner or a prefix."""
 
 
 def slot_holders(nodes: Sequence[str], evidence: Evidence) -> SlotHolders | None:
-    """Return the group that holds more than half of the nodes' slots; None if there is none."""
+    """Return a group that makes up more than half of the pods on these nodes; None if none does."""
     nodes = nodes[:_MAX_NODES]
     pods = [view.pod for name in nodes for view in evidence.cluster.nodes[name].pods]
     movable = [pod for pod in pods if not is_one_per_node(pod)]
 
-    def by_owner(pod: Pod) -> Iterator[str]:
+    def owner_names(pod: Pod) -> Iterator[str]:
         if pod.metadata.controller is not None:
             yield evidence.workload_of(pod)
 
-    ways: tuple[tuple[str, Callable[[Pod], Iterator[str]]], ...] = (
-        ("of {}", by_owner),
-        ("named {}-*", _prefixes),
-        ("with the label {}", _labels),
+    # Each way of grouping has a description, and a function that yields a pod's traits.
+    groupings: tuple[tuple[str, Callable[[Pod], Iterator[str]]], ...] = (
+        ("of {}", owner_names),
+        ("named {}-*", _name_prefixes),
+        ("with the label {}", _label_pairs),
     )
-    for description, keys_of in ways:
+    for description, traits_of in groupings:
         groups: dict[tuple[str, str], list[Pod]] = {}
         for pod in movable:
-            for key in keys_of(pod):
-                groups.setdefault((key, pod.namespace), []).append(pod)
-        most = [key for key, members in groups.items() if len(members) * 2 > len(pods)]
-        if most := [key for key in most if len(groups[key]) >= _MIN_PODS]:
-            best = max(most, key=lambda key: (len(key[0]), key))  # the longest says the most
-            selector = best[0] if keys_of is _labels else ""
-            return SlotHolders(
-                description.format(best[0]), groups[best], len(pods), len(nodes), selector
-            )
+            for trait in traits_of(pod):
+                groups.setdefault((trait, pod.namespace), []).append(pod)
+        majorities = [
+            key
+            for key, members in groups.items()
+            if len(members) * 2 > len(pods) and len(members) >= _MIN_PODS
+        ]
+        if not majorities:
+            continue
+        # The longest trait is the most specific: "cm-acme-http-solver" says more than "cm".
+        trait, namespace = max(majorities, key=lambda key: (len(key[0]), key))
+        selector = trait if traits_of is _label_pairs else ""
+        holders = groups[trait, namespace]
+        return SlotHolders(description.format(trait), holders, len(pods), len(nodes), selector)
     return None
 
 
-def _prefixes(pod: Pod) -> Iterator[str]:
+def _name_prefixes(pod: Pod) -> Iterator[str]:
+    """Return the prefixes of the pod's name: "a" and "a-b" for the name "a-b-c"."""
     parts = pod.name.split("-")
     return ("-".join(parts[:end]) for end in range(1, len(parts)))
 
 
-def _labels(pod: Pod) -> Iterator[str]:
+def _label_pairs(pod: Pod) -> Iterator[str]:
     return (f"{key}={value}" for key, value in pod.metadata.labels.items())
 
 
@@ -109,26 +123,27 @@ class NoPodSlot(LacksRoom):
             return None
         node = evidence.cluster.nodes[shortage.closest]
         limit = node.allocatable.get(PODS, 0)
-        return cls(PODS, limit, not has_addresses_for(limit + 1, node))
+        is_limited_by_addresses = not has_addresses_for(limit + 1, node)
+        return cls(PODS, limit, is_limited_by_addresses)
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
         """Yield a remark if a node has free cpu but already runs its maximum number of pods."""
-        for name, full in evidence.causes.on_nodes(TooManyPods):
+        for name, cause in evidence.causes.on_nodes(TooManyPods):
             if len(evidence.causes.by_node[name]) != 1:
-                continue
+                continue  # the node has further reasons to reject the pod
             node = evidence.cluster.nodes[name]
             total = node.allocatable.get(CPU, 0)
             free = total - node.requested.get(CPU, 0)
             if free > 0:
-                left, in_all = format_amounts(CPU, free, total)
+                free_text, total_text = format_amounts(CPU, free, total)
                 yield make_remark(
                     "slots-not-usage",
-                    f"{name} runs its maximum of {full.allocatable} pods, "
-                    f"although {left} of its {in_all} cpu are not requested",
+                    f"{name} runs its maximum of {cause.allocatable} pods, "
+                    f"although {free_text} of its {total_text} cpu are not requested",
                     node.node,
-                    pods=full.pods,
-                    allocatable_pods=full.allocatable,
+                    pods=cause.pods,
+                    allocatable_pods=cause.allocatable,
                     **amount_fact("free_cpu", CPU, free),
                 )
                 return
@@ -145,13 +160,15 @@ class NoPodSlot(LacksRoom):
         shortage = shortage_of(evidence)
         node = evidence.cluster.nodes[shortage.closest]
         yield from room_rows(evidence)
-        if held := slot_holders(shortage.nodes, evidence):
-            where = "" if held.nodes == len(shortage.nodes) else f" on {held.nodes} of the nodes"
-            slots = f"{len(held.pods)} of {held.total} slots{where}"
-            yield Row(Label.USED_BY, f"pods {held.description} ({slots})")
-        daemons = sum(is_one_per_node(pod.pod) for pod in node.pods)
-        if daemons and daemons * 2 >= self.limit:
-            slots = f"{daemons} of {self.limit} slots on {node.name}"
+        if holders := slot_holders(shortage.nodes, evidence):
+            where = (
+                "" if holders.nodes == len(shortage.nodes) else f" on {holders.nodes} of the nodes"
+            )
+            slots = f"{len(holders.pods)} of {holders.total} slots{where}"
+            yield Row(Label.USED_BY, f"pods {holders.description} ({slots})")
+        daemon_count = sum(is_one_per_node(pod.pod) for pod in node.pods)
+        if daemon_count and daemon_count * 2 >= self.limit:
+            slots = f"{daemon_count} of {self.limit} slots on {node.name}"
             yield Row(Label.USED_BY, f"DaemonSets and static pods ({slots})")
 
 
@@ -166,6 +183,7 @@ OBSTACLE_STEPS: Final = {
     ),
     Obstacle.FAULT: "Find out why {autoscaler} gets no working node",
 }
+"""The advice for each thing that can stop an autoscaler. The caller fills in the braces."""
 
 
 class AutoscalerHeldBack(LacksRoom):
@@ -191,7 +209,9 @@ class AutoscalerHeldBack(LacksRoom):
         if shortage is None or scale_up is None or scale_up.obstacle is None:
             return None
         if scale_up.event and scale_up.obstacle is Obstacle.LIMIT and shortage.too_small:
-            return None  # the event does not show that the group at its limit has larger nodes
+            # The pod is too large for the existing nodes, and the autoscaler's event does not show
+            # that the group at its limit has larger ones.
+            return None
         return cls(shortage.resource, scale_up.autoscaler, scale_up.obstacle.value)
 
     def lack(self, evidence: Evidence) -> str:
@@ -206,17 +226,19 @@ class AutoscalerHeldBack(LacksRoom):
         pools = evidence.target_pools.describe_nodes(shortage_of(evidence).nodes)
         nodes = f"no node of {pools}" if pools else "no usable node"
         fault = pool_fault(scale_up_of(evidence))
-        return f"{nodes} has room, and {self.why_no_new_node(evidence)}{fault and f' ({fault})'}"
+        reason = f"{nodes} has room, and {self.why_no_new_node(evidence)}"
+        return f"{reason} ({fault})" if fault else reason
 
     def short_resource(self, evidence: Evidence) -> None:
         return None
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
+        # Only with these obstacles may the autoscaler itself be broken, and worth investigating.
         if self.obstacle in (Obstacle.NOT_READY, Obstacle.FAULT):
             yield Need(NeedKind.NODE, self.autoscaler, certain=False)
 
 
 def scale_up_of(evidence: Evidence) -> ScaleUpReport:
-    """Return the autoscaler's report, which the diagnosis has found."""
+    """Return the autoscaler's report. Call this only for a pod that is known to have one."""
     assert evidence.scale_up is not None
     return evidence.scale_up

@@ -1,4 +1,9 @@
-"""Remarks on the programs that should report the hardware of nodes, such as GPUs."""
+"""Remarks on the device plugins that should report the hardware of nodes, such as GPUs.
+
+If a pod lacks nvidia.com/gpu, the hardware may well be there, but its plugin does not run on the
+node, or reports devices as unhealthy. A *remark* is an extra sentence that --details shows. A
+*need* is something that a pod waits for, and its *actor* the component that should provide it.
+"""
 
 from collections.abc import Iterator
 
@@ -17,42 +22,52 @@ from kschedx.replay.engine.causes.room import InsufficientResource
 
 def plugin_remarks(evidence: Evidence) -> Iterator[Remark]:
     """Yield remarks on the devices that nodes do not report, or report as unhealthy."""
-    silent: dict[str, list[str]] = {}
-    short = evidence.causes.on_nodes_if(InsufficientResource, lambda c: is_extended(c.resource))
-    for name, cause in short:
+    nodes_not_reporting: dict[str, list[str]] = {}
+    lacking = evidence.causes.on_nodes_if(InsufficientResource, lambda c: is_extended(c.resource))
+    for name, cause in lacking:
         node = evidence.cluster.nodes[name]
-        yield from _unhealthy(node, cause.resource)
+        yield from _unhealthy_device_remarks(node, cause.resource)
         if cause.resource not in node.node.status.capacity:
-            silent.setdefault(cause.resource, []).append(name)
-    for resource, nodes in silent.items():
+            nodes_not_reporting.setdefault(cause.resource, []).append(name)
+    for resource, nodes in nodes_not_reporting.items():
         yield from missing_plugin(Need(NeedKind.RESOURCE, resource, tuple(nodes)), evidence)
 
 
 def missing_plugin(need: Need, evidence: Evidence) -> Iterator[Remark]:
-    """Yield a remark if the nodes lack the DaemonSet of a device plugin or a DRA driver."""
+    """Yield a remark if the DaemonSet of a device plugin or DRA driver is not Ready on the nodes.
+
+    `need` names the resource or driver, and the nodes that do not report it.
+    """
     actor = evidence.actor(need)
-    item = actor.program.workload if actor.program is not None else None
-    if not (item and item.one_per_node) or actor.state in (ActorState.READY, ActorState.UNKNOWN):
+    daemon_set = actor.program.workload if actor.program is not None else None
+    if daemon_set is None or not daemon_set.one_per_node:
         return
-    excluded = not actor.is_broken and why_excluded(item, evidence.cluster.nodes[need.nodes[0]])
-    if excluded and len(need.nodes) < len(evidence.cluster.nodes):
-        return  # usually it is meant for some nodes only
-    problem = "its node selector or tolerations exclude" if excluded else "it has no Ready pod on"
+    if actor.state in (ActorState.READY, ActorState.UNKNOWN):
+        return
+    excludes_nodes = not actor.is_broken and why_excluded(
+        daemon_set, evidence.cluster.nodes[need.nodes[0]]
+    )
+    if excludes_nodes and len(need.nodes) < len(evidence.cluster.nodes):
+        return  # such a DaemonSet is usually meant for some nodes only
+    problem = (
+        "its node selector or tolerations exclude" if excludes_nodes else "it has no Ready pod on"
+    )
     yield make_remark(
         "device-plugin-missing",
         (
-            f"check whether DaemonSet {key_of(item)} should report {need.name}: "
+            f"check whether DaemonSet {key_of(daemon_set)} should report {need.name}: "
             f"{problem} {join_names(need.nodes)}"
         ),
-        item,
-        daemon_set=key_of(item),
+        daemon_set,
+        daemon_set=key_of(daemon_set),
         reports=need.name,
         node_count=len(need.nodes),
     )
 
 
-def _unhealthy(node: NodeView, resource: str) -> Iterator[Remark]:
+def _unhealthy_device_remarks(node: NodeView, resource: str) -> Iterator[Remark]:
     """Yield a remark if the kubelet reports only some of the node's devices as healthy."""
+    # The kubelet counts all devices in the capacity, but only the healthy ones as allocatable.
     total = scheduler_amount(resource, node.node.status.capacity.get(resource, 0))
     healthy = node.allocatable.get(resource, 0)
     if 0 < healthy < total:

@@ -1,4 +1,11 @@
-"""The diagnoses for nodes that are large enough for the pod, but whose resources are in use."""
+"""The diagnoses for nodes that are large enough for the pod, but whose resources are in use.
+
+`NodesFull` is the general case, and the other classes recognize special ones. All read
+`evidence.shortage`, which has the nodes that the pod may use and what they lack; its `resource` is
+the scarcest one. A class's `lack` is the clause for the answer's first sentence, such as "all 3
+nodes have too little free cpu", and `shared_reason` is that for a list of many pods. `rows` are the
+labelled lines of the answer, and `remarks` are extra sentences for --details.
+"""
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
@@ -59,15 +66,19 @@ class RoomReserved(LacksRoom):
     def recognize(cls, evidence: Evidence) -> Self | None:
         if (shortage := evidence.shortage) is None:
             return None
-        for name in evidence.cluster.nominated:
-            lacks = shortage.lacks(name)
-            keys = tuple(
-                p.key for p in reserving_pods(name, evidence.attempt.pod, evidence.cluster)
+        for node in evidence.cluster.nominated:
+            lacking = shortage.lacks(node)
+            nominees = reserving_pods(node, evidence.attempt.pod, evidence.cluster)
+            if not nominees or not lacking or PODS in lacking:
+                continue
+            # The scheduler's causes count the nominated pods, but the node's own sums do not.
+            used = evidence.cluster.nodes[node].requested
+            fits_without_nominees = all(
+                cause.requested <= cause.allocatable - used.get(resource, 0)
+                for resource, cause in lacking.items()
             )
-            if keys and lacks and PODS not in lacks:
-                used = evidence.cluster.nodes[name].requested
-                if all(c.requested <= c.allocatable - used.get(r, 0) for r, c in lacks.items()):
-                    return cls(next(iter(lacks)), name, keys)
+            if fits_without_nominees:
+                return cls(next(iter(lacking)), node, tuple(nominee.key for nominee in nominees))
         return None
 
     @classmethod
@@ -78,13 +89,16 @@ class RoomReserved(LacksRoom):
         node = cluster.nodes.get(pod.pod.status.nominated_node_name)
         if node is None or not evidence.replayed or evidence.placement or pod.terminating:
             return
+        # A nomination keeps the room only from pods of the same or a lower priority.
         others = [
             other
             for other in cluster.waiting.values()
             if other.key != pod.key and other.priority <= pod.priority and not other.terminating
         ]
         if others:
-            room = ", ".join(f"{show(name, n)} {name}" for name, n in pod.spec_requests.items())
+            room = ", ".join(
+                f"{show(name, amount)} {name}" for name, amount in pod.spec_requests.items()
+            )
             yield make_remark(
                 "room-held-by-nomination",
                 f"{room or 'a pod slot'} on {node.name} is reserved for this pod, "
@@ -132,6 +146,7 @@ class PreemptionRefused(LacksRoom):
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         shortage = evidence.shortage
+        # This is set if the pod fits once somebody deletes certain pods of lower priority.
         by_hand = evidence.what_if.by_hand
         if shortage is None or by_hand is None or by_hand.nodes[0] not in shortage.nodes:
             return None
@@ -166,11 +181,11 @@ class DaemonNodeFull(LacksRoom):
         shortage = evidence.shortage
         if shortage is None or not is_one_per_node(evidence.pod) or shortage.too_small:
             return None
-        tied = len(evidence.attempt.traces) == 1
-        return cls(shortage.resource, shortage.closest) if tied else None
+        is_tied_to_one_node = len(evidence.attempt.traces) == 1  # only one node was checked
+        return cls(shortage.resource, shortage.closest) if is_tied_to_one_node else None
 
     def lack(self, evidence: Evidence) -> str:
-        # The verdict of a change has not spoken of a pod that "its" could refer to.
+        # An answer about a planned change has not mentioned a pod that "its" could refer to.
         node = f"node {self.node}" if evidence.planned else f"its node, {self.node},"
         return f"{node} has {too_little(shortage_of(evidence), evidence)}"
 
@@ -182,19 +197,28 @@ class DaemonNodeFull(LacksRoom):
             yield Row(Label.NODES, text)
 
     def _other_full_nodes(self, evidence: Evidence) -> list[str]:
-        """Return the nodes on which the pod would not fit in place of a smaller pod of its set."""
+        """Return the other nodes where this pod would not fit in place of the DaemonSet's old pod.
+
+        If the DaemonSet's requests have grown, its rollout will get stuck there too.
+        """
         requests = evidence.cluster.view(evidence.pod).requests
-        full = []
+        full_nodes = []
         for name, node in evidence.cluster.nodes.items():
-            short = [resource for resource, need in requests.items() if need > node.free(resource)]
-            if name == self.node or not short:
+            lacking = [
+                resource for resource, need in requests.items() if need > node.free(resource)
+            ]
+            if name == self.node or not lacking:
                 continue
-            for old in (view for view in node.pods if is_sibling(view.pod, evidence)):
-                growth = {each: requests[each] - old.requests.get(each, 0) for each in short}
-                if any(more > max(0, node.free(each)) for each, more in growth.items()):
-                    full.append(name)
+            old_pods = (view for view in node.pods if is_sibling(view.pod, evidence))
+            for old_pod in old_pods:
+                growth = {
+                    resource: requests[resource] - old_pod.requests.get(resource, 0)
+                    for resource in lacking
+                }
+                if any(growth[resource] > max(0, node.free(resource)) for resource in lacking):
+                    full_nodes.append(name)
                     break
-        return sorted(full)
+        return sorted(full_nodes)
 
     def shared_reason(self, evidence: Evidence) -> str:
         lacks = "no free pod slot" if self.resource == PODS else f"too little free {self.resource}"
@@ -220,11 +244,13 @@ class ResourceUsedUp(LacksRoom):
         resource = shortage.resource
         return cls(resource, shortage.need(resource), shortage.most_free(resource))
 
-    def _free(self, evidence: Evidence) -> str:
+    def _describe_free(self, evidence: Evidence) -> str:
+        """Return words such as "no free GPUs" or "too few free GPUs"."""
         return f"{'too few' if self.most_free else 'no'} free {evidence.unit(self.resource).noun}"
 
-    def _model(self, evidence: Evidence) -> str:
+    def _describe_gpu_model(self, evidence: Evidence) -> str:
         """Return words such as " of model T4", if all of the nodes have that one model of GPU."""
+        # If the sentence already names the nodes by a label's value, the model is left out.
         if evidence.scope_has_label_value or not evidence.unit(self.resource).is_gpu:
             return ""
         nodes = [evidence.cluster.nodes[name] for name in shortage_of(evidence).nodes]
@@ -236,70 +262,77 @@ class ResourceUsedUp(LacksRoom):
 
     def lack(self, evidence: Evidence) -> str:
         shortage = shortage_of(evidence)
-        model = self._model(evidence)
-        lack = f"{self._free(evidence)}{model}"
+        model = self._describe_gpu_model(evidence)
+        lack = f"{self._describe_free(evidence)}{model}"
         size = shortage.allocatable(self.resource)
         if len(shortage.nodes) == 1 and size > 1 and not self.most_free:
             lack = f"none of its {evidence.unit(self.resource).amount(size)}{model} free"
         return describe_nodes_without_room(evidence, f"has {lack}", f"have {lack}")
 
     def shared_reason(self, evidence: Evidence) -> str:
-        model = self._model(evidence)
-        return (
-            f"the nodes{'' if model else evidence.node_scope_text} "
-            f"have {self._free(evidence)}{model}"
-        )
+        model = self._describe_gpu_model(evidence)
+        scope = "" if model else evidence.node_scope_text
+        return f"the nodes{scope} have {self._describe_free(evidence)}{model}"
 
     def resource_rows(self, evidence: Evidence) -> Iterator[Row]:
         shortage = shortage_of(evidence)
         yield from room_rows(evidence)
         yield from _scattered_rows(shortage, evidence)
         yield from _competitor_rows(shortage, evidence)
-        if limit := known_actor(NeedKind.RESOURCE, self.resource).limit:
-            yield Row(Label.WHY, limit)
+        # For some well-known resources, a sentence explains what limits a node's amount.
+        if explanation := known_actor(NeedKind.RESOURCE, self.resource).limit:
+            yield Row(Label.WHY, explanation)
 
 
 def _scattered_rows(shortage: Shortage, evidence: Evidence) -> Iterator[Row]:
-    """Yield a row if the nodes together have enough free, unless `room_rows` says so."""
+    """Yield a row if the nodes have enough of the resource free together, but none has alone.
+
+    For cpu and memory, and if the nodes lack different things, that is left to `room_rows`.
+    """
     resource = shortage.resource
     total = shortage.total_free(shortage.resource)
     if not shortage.is_mixed and resource not in (CPU, MEMORY) and total >= shortage.need(resource):
-        free = f"{evidence.unit(resource).amount(total)} on {len(shortage.nodes)} nodes together"
-        text = f"{free}, but a pod needs all of its request on one"
+        text = (
+            f"{evidence.unit(resource).amount(total)} on {len(shortage.nodes)} nodes together, "
+            "but a pod needs all of its request on one"
+        )
         yield Row(Label.FREE, text, is_replayed=True)
 
 
 def _competitor_rows(shortage: Shortage, evidence: Evidence) -> Iterator[Row]:
-    """Yield a row if many pods of others wait for this resource, and may use these nodes."""
+    """Yield a row if many pods of other workloads wait for this resource on the same nodes."""
     resource = shortage.resource
-    controller = evidence.pod.metadata.controller
-    waiting: dict[object, list[PodView]] = {}
+    # Pods with equal rules may use the same nodes, so only one of each group is tested.
+    pods_by_rules: dict[object, list[PodView]] = {}
     for other in evidence.cluster.waiting.values():
-        owner = other.pod.metadata.controller
-        if (
-            other.key != evidence.pod.key
-            and (controller is None or owner != controller)
-            and other.requests.get(resource)
-            and any(f"Insufficient {resource}" in c.message for c in other.pod.status.conditions)
-        ):
+        if _is_competitor(other, evidence.pod, resource):
             rules = RequiredNodeAffinity.of(other.pod), other.pod.spec.tolerations
-            waiting.setdefault(rules, []).append(other)
+            pods_by_rules.setdefault(rules, []).append(other)
     nodes = [evidence.cluster.nodes[name] for name in shortage.nodes]
-    competitors = [
-        other.requests[resource]
-        for alike in waiting.values()
-        if _may_use_any(alike[0].pod, nodes)
-        for other in alike
-    ]
-    if len(competitors) > MAX_NAMES_LISTED:
-        total = evidence.unit(resource).amount(sum(competitors), needed=True)
-        yield Row(Label.NEEDS, f"{len(competitors)} other pods wait too, for {total} in all")
+    requests: list[int] = []
+    for pods in pods_by_rules.values():
+        if _may_use_any(pods[0].pod, nodes):
+            requests += (other.requests[resource] for other in pods)
+    if len(requests) > MAX_NAMES_LISTED:
+        total = evidence.unit(resource).amount(sum(requests), needed=True)
+        yield Row(Label.NEEDS, f"{len(requests)} other pods wait too, for {total} in all")
+
+
+def _is_competitor(other: PodView, pod: Pod, resource: str) -> bool:
+    """Return whether `other` has another controller, and is reported to lack the resource."""
+    controller = pod.metadata.controller
+    is_replica = controller is not None and other.pod.metadata.controller == controller
+    if is_replica or other.key == pod.key or not other.requests.get(resource):
+        return False
+    conditions = other.pod.status.conditions
+    return any(f"Insufficient {resource}" in condition.message for condition in conditions)
 
 
 def _may_use_any(pod: Pod, nodes: Sequence[NodeView]) -> bool:
+    """Return whether the pod selects one of these nodes and tolerates its taints."""
     selected = filter(RequiredNodeAffinity.of(pod).matches, nodes)
     tolerations = pod.spec.tolerations
-    return any(not untolerated_taints(each.node.spec.taints, tolerations) for each in selected)
+    return any(not untolerated_taints(node.node.spec.taints, tolerations) for node in selected)
 
 
 class NodesFull(LacksRoom):
@@ -327,9 +360,9 @@ class NodesFull(LacksRoom):
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
         attempt = evidence.attempt
         cluster = evidence.cluster
-        yield from _equal_priority(attempt, cluster)
-        yield from _never_preempts(attempt, cluster)
-        yield from _victims(attempt, cluster)
+        yield from _equal_priority_remarks(attempt, cluster)
+        yield from _never_preempts_remarks(attempt, cluster)
+        yield from _victim_remarks(attempt, cluster)
 
     def lack(self, evidence: Evidence) -> str:
         return lacking_nodes(evidence)
@@ -348,37 +381,41 @@ class NodesFull(LacksRoom):
         yield from _scattered_rows(shortage, evidence)
         yield from _competitor_rows(shortage, evidence)
         if defaults := deciding_defaults(shortage, evidence):
+            limit_range, amount = defaults
             unit = evidence.unit(self.resource)
             node = evidence.cluster.nodes[shortage.closest]
-            share = (
-                f"{unit.number(defaults[1])} of the {unit.number(node.requested[self.resource])}"
+            yield Row(
+                Label.WHY,
+                f"defaults of {limit_range} make up {unit.number(amount)} of the "
+                f"{unit.number(node.requested[self.resource])} in use on {node.name}",
             )
-            yield Row(Label.WHY, f"defaults of {defaults[0]} make up {share} in use on {node.name}")
 
 
 def deciding_defaults(shortage: Shortage, evidence: Evidence) -> tuple[str, int] | None:
-    """Return the LimitRange whose defaults fill the closest node, and the sum of them there.
+    """Return (LimitRange, amount) if its default requests fill the node that is closest to fitting.
 
-    They must make up half of the node's requests, and more than the pod lacks.
+    The amount is the sum of these defaults on the node. It must be at least half of the node's
+    requests, and more than the pod lacks. Otherwise, return None.
     """
     resource = shortage.resource
     node = evidence.cluster.nodes[shortage.closest]
     if resource not in (CPU, MEMORY) or shortage.resources != (resource,):
         return None
-    sums = Counter[str]()
+    amount_by_limit_range = Counter[str]()
     for pod in node.pods:
         where = "" if pod.namespace == evidence.pod.namespace else f" in namespace {pod.namespace}"
         for origin in request_origins(pod.pod, resource, evidence.snapshot):
             if origin.source is Source.LIMIT_RANGE:
-                sums[f"{origin.actor}{where}"] += origin.added
+                amount_by_limit_range[f"{origin.actor}{where}"] += origin.added
+    if not amount_by_limit_range:
+        return None
+    limit_range, amount = amount_by_limit_range.most_common(1)[0]
     requested = node.requested.get(resource, 0)
-    lacks = shortage.need(resource) + requested - node.allocatable.get(resource, 0)
-    return next(
-        (top for top in sums.most_common(1) if top[1] > lacks and top[1] * 2 >= requested), None
-    )
+    missing = shortage.need(resource) + requested - node.allocatable.get(resource, 0)
+    return (limit_range, amount) if amount > missing and amount * 2 >= requested else None
 
 
-def _victims(attempt: Attempt, cluster: ClusterView) -> Iterator[Remark]:
+def _victim_remarks(attempt: Attempt, cluster: ClusterView) -> Iterator[Remark]:
     """Yield remarks on the pods that preemption would evict.
 
     One names pods that may be evicted instead, because they have the same priority and start time.
@@ -414,11 +451,12 @@ def _victims(attempt: Attempt, cluster: ClusterView) -> Iterator[Remark]:
         disruptions_allowed={
             key: budget.status.disruptions_allowed for key, budget in budgets.items()
         },
-        status_outdated=[key for key, budget in budgets.items() if _outdated(budget)],
+        status_outdated=[key for key, budget in budgets.items() if _has_outdated_status(budget)],
     )
 
 
-def _outdated(budget: PodDisruptionBudget) -> bool:
+def _has_outdated_status(budget: PodDisruptionBudget) -> bool:
+    """Return whether the budget's status was computed before the last change of its spec."""
     return budget.status.observed_generation < budget.metadata.generation
 
 
@@ -426,7 +464,7 @@ def _describe_budget(key: str, budget: PodDisruptionBudget) -> str:
     return f"{key} allows {format_count(budget.status.disruptions_allowed, 'disruption')}"
 
 
-def _equal_priority(attempt: Attempt, cluster: ClusterView) -> Iterator[Remark]:
+def _equal_priority_remarks(attempt: Attempt, cluster: ClusterView) -> Iterator[Remark]:
     """Yield a remark if the pod cannot preempt others because their priority equals its own.
 
     This applies only to a pod that is restricted to specific nodes, such as a DaemonSet pod.
@@ -448,7 +486,7 @@ def _equal_priority(attempt: Attempt, cluster: ClusterView) -> Iterator[Remark]:
         )
 
 
-def _never_preempts(attempt: Attempt, cluster: ClusterView) -> Iterator[Remark]:
+def _never_preempts_remarks(attempt: Attempt, cluster: ClusterView) -> Iterator[Remark]:
     """Yield a remark if the pod gets preemptionPolicy Never from its PriorityClass."""
     spec = attempt.pod.pod.spec
     preemption = attempt.preemption

@@ -1,4 +1,10 @@
-"""The base class and the shared clauses of the diagnoses for nodes that lack a resource."""
+"""The base class and the shared clauses of the diagnoses for nodes that lack a resource.
+
+These diagnoses answer with a *headline* such as "all 3 nodes have too little free cpu, and pool
+general is at its maximum size", followed by labelled rows with the numbers. They read
+`evidence.shortage`. Its `nodes` are those that the pod may use but that lack room, and its `others`
+are groups of usable nodes that reject the pod for another reason, such as a cordon.
+"""
 
 from collections.abc import Iterable, Iterator
 
@@ -29,28 +35,39 @@ def shortage_of(evidence: Evidence) -> Shortage:
 
 
 def describe_nodes_without_room(evidence: Evidence, singular: str, plural: str) -> str:
-    """Say which nodes lack room, such as "all 3 nodes are too small"."""
+    """Say which nodes lack room, such as "all 3 nodes are too small".
+
+    `singular` and `plural` are the predicate for one node and for several, such as "is too small"
+    and "are too small".
+    """
     shortage = shortage_of(evidence)
     count = len(shortage.nodes)
-    predicate = inflect(len(shortage.nodes), singular, plural)
+    predicate = inflect(count, singular, plural)
     if others := shortage.others:
-        rest = inflect(sum(len(group.nodes) for group in others), others[0].nodes[0], "the others")
-        why = describe_obstacle(others, evidence) if _verdict_covers_others(evidence) else ""
+        why = describe_obstacle(others, evidence) if _headline_covers_other_nodes(evidence) else ""
         nodes = named_or_counted(shortage.nodes, evidence)
         if why:
             return f"{nodes} {predicate}, and {named_or_counted(others[0].nodes, evidence)} {why}"
-        return f"{nodes} {predicate}, and it cannot use {rest}"
+        other_count = sum(len(group.nodes) for group in others)
+        other_nodes = inflect(other_count, others[0].nodes[0], "the others")
+        return f"{nodes} {predicate}, and it cannot use {other_nodes}"
+    # `node_scope_text` has words such as " of pool general" if the pod may not use all nodes.
     if evidence.node_scope_text and count == 1:
-        is_tied = any(group.stage is FunnelStage.VOLUMES for group in evidence.funnel.groups)
-        scope = " that it may use with its volume" if is_tied else evidence.node_scope_text
+        has_volume_limit = any(
+            group.stage is FunnelStage.VOLUMES for group in evidence.funnel.groups
+        )
+        scope = " that it may use with its volume" if has_volume_limit else evidence.node_scope_text
         return f"{shortage.nodes[0]}, the only node{scope}, {predicate}"
     if evidence.node_scope_text:
         return f"the nodes{evidence.node_scope_text} {predicate}"
     return f"{format_all_nodes(count)} {predicate}"
 
 
-def _verdict_covers_others(evidence: Evidence) -> bool:
-    """Return whether the verdict says why the pod cannot use the nodes that do not lack room."""
+def _headline_covers_other_nodes(evidence: Evidence) -> bool:
+    """Return whether the headline says why the pod cannot use the nodes that do not lack room.
+
+    It does so only if that takes few words, and there is no autoscaler to report on.
+    """
     return evidence.scale_up is None and bool(
         describe_obstacle(shortage_of(evidence).others, evidence)
     )
@@ -62,10 +79,14 @@ def too_little(shortage: Shortage, evidence: Evidence) -> str:
         return "no free pod slot"
     names = shortage.short_everywhere or shortage.resources
     if shortage.short_everywhere and is_extended(shortage.resource):
-        names = (shortage.resource,)  # whoever holds the GPUs holds the cpu beside them too
+        # Name only the GPUs, for example: the pods that hold them also hold the cpu.
+        names = (shortage.resource,)
     nouns = ["pod slots" if name == PODS else evidence.unit(name).noun for name in names]
-    few = "few" if all(name == PODS or evidence.unit(name).is_gpu for name in names) else "little"
-    return f"too {few} free {join_few_names(nouns, 'and' if shortage.short_everywhere else 'or')}"
+    are_countable = all(name == PODS or evidence.unit(name).is_gpu for name in names)
+    few = "few" if are_countable else "little"
+    # If no resource is short on every node, each node lacks one or another.
+    conjunction = "and" if shortage.short_everywhere else "or"
+    return f"too {few} free {join_few_names(nouns, conjunction)}"
 
 
 def lacking_nodes(evidence: Evidence) -> str:
@@ -81,7 +102,7 @@ class LacksRoom(Diagnosis):
     """The resource that is short, or "pods" for pod slots."""
 
     def lack(self, evidence: Evidence) -> str:
-        """Return a clause for the verdict, such as "all 3 nodes have too little free cpu"."""
+        """Return the headline's first clause, such as "all 3 nodes have too little free cpu"."""
         raise NotImplementedError
 
     def reason(self, evidence: Evidence) -> str:
@@ -91,14 +112,15 @@ class LacksRoom(Diagnosis):
             if scale_up.has_joined:
                 return f"{lack}, but a new node has joined and is still starting"
             return f"{lack}, but {scale_up.autoscaler} {scale_up.verb} a node"
-        if not (no_node := self.why_no_new_node(evidence)):
+        refusal = self.why_no_new_node(evidence)
+        if not refusal:
             return lack
-        if shortage_of(evidence).others:  # `lack` has two clauses
-            return f"no usable node has room for it, and {no_node}"
-        return f"{lack}, and {no_node}"
+        if shortage_of(evidence).others:  # `lack` has two clauses already, so use a shorter one
+            return f"no usable node has room for it, and {refusal}"
+        return f"{lack}, and {refusal}"
 
     def why_no_new_node(self, evidence: Evidence) -> str:
-        """Return the second clause of the `reason`; empty unless the autoscaler decides."""
+        """Return a clause on why the autoscaler adds no node; empty if that is not the problem."""
         scale_up = evidence.scale_up
         if scale_up is not None and scale_up.event is not None and scale_up.event.taint:
             return f"{scale_up.autoscaler} adds no node because of {scale_up.event.taint}"
@@ -107,17 +129,22 @@ class LacksRoom(Diagnosis):
         return refusal_clause(evidence)
 
     def autoscaler_clause(self, evidence: Evidence) -> str:
-        return ""  # the reason has it
+        return ""  # `reason` already says what the autoscaler does
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         yield from self.resource_rows(evidence)
         yield from _volume_rows(evidence)
         shortage = shortage_of(evidence)
+        # These nodes are explained already, so `node_rows` is only about the remaining ones.
         covered = (
-            evidence.funnel.remaining_nodes if _verdict_covers_others(evidence) else shortage.nodes
+            evidence.funnel.remaining_nodes
+            if _headline_covers_other_nodes(evidence)
+            else shortage.nodes
         )
         yield from node_rows(evidence, covered)
-        if len(evidence.left) > 1:  # or else `common_rows` would repeat the verdict
+        if len(evidence.left) > 1:
+            # The nodes have different causes. Without any Nodes row, the investigation would add
+            # its `common_rows`, which would repeat the headline. So yield these, but for --details.
             yield from (row.as_detail() for row in rejection_rows(covered, evidence))
         if (owner := evidence.template_owner) is not None and owner.paused:
             name = f"{owner.kind} {owner.name}"
@@ -135,12 +162,13 @@ class LacksRoom(Diagnosis):
 
 
 def _volume_rows(evidence: Evidence) -> Iterator[Row]:
-    """Yield where a volume ties the pod to, although the other nodes reject it anyway."""
-    examples = evidence.causes.examples
-    causes: list[VolumeOutOfReach | VolumeInOtherZone]
-    causes = [*examples(VolumeOutOfReach), *examples(VolumeInOtherZone)]
-    for cause in causes[:1]:
-        place = VolumeLocation.of(cause, evidence.snapshot)
+    """Yield where the pod must run because of a volume, if a node cannot reach that volume."""
+    causes: list[VolumeOutOfReach | VolumeInOtherZone] = [
+        *evidence.causes.examples(VolumeOutOfReach),
+        *evidence.causes.examples(VolumeInOtherZone),
+    ]
+    if causes:
+        place = VolumeLocation.of(causes[0], evidence.snapshot)
         yield Row(Label.NEEDS, f"to run {place}, where its volume is")
 
 

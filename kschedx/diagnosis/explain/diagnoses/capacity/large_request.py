@@ -1,4 +1,11 @@
-"""The diagnoses for a request that exceeds every node, or that something has raised."""
+"""The diagnoses for a request that exceeds every node, or that something has raised.
+
+`PodTooLarge` also looks for the amount that was meant: "cpu: 500" is probably a typo for 500m, or
+the workload's other pods run with less. `RequestRaised` blames a VerticalPodAutoscaler, a
+LimitRange or a webhook. Both read `evidence.shortage`, which says what the pod's nodes lack. Their
+`lack` is the clause for the answer's first sentence, and `shared_reason` that for a list of many
+pods. Amounts are in millicores for cpu, and in bytes for memory.
+"""
 
 from collections.abc import Iterator, Sequence
 from functools import partial
@@ -38,10 +45,11 @@ from kschedx.model.cluster.pod_view import PodView
 from kschedx.replay.engine.causes.room import InsufficientResource
 
 _LARGE_SHARE: Final = 4
-"""A request counts as large if it is at least 1/_LARGE_SHARE of a node's allocatable amount."""
-_CLEARLY_LESS: Final = 0.75
-"""The share of a node below which its free room is shown, as it limits a lowered request."""
+"""An increase counts as large if it is at least 1/_LARGE_SHARE of a node's allocatable amount."""
+_LOW_FREE_SHARE: Final = 0.75
+"""If less than this share of a node is free, the answer says so: a lower request must fit that."""
 _MIN_FACTOR_FOR_MISTAKE: Final = 4
+"""A request is suspected of a wrong unit only if it is this many times the largest node."""
 
 
 _MIN_NUMBER_FOR_MISTAKE: Final = 100
@@ -56,25 +64,27 @@ class MeantRequest(Record):
 
     resource: str
     before: int
+    """The amount that the container requests now."""
     after: int
+    """The amount that was probably meant."""
     container: str
     as_in: str = ""
-    """Who has that amount, such as "its other pods request"; empty if only the unit differs."""
+    """Words on who requests `after`, such as "its other pods request"; empty for a wrong unit."""
 
     def corrected(self, evidence: Evidence, container: Container) -> Container:
         """Return a container of the pod as it would be with the amount that was meant."""
+        # An operator may copy the container's resources to some init containers.
         followers = followers_of(evidence.pod, self.container, evidence.snapshot)
-        current = container.resources
+        resources = container.resources
         meant = {self.resource: format_exact(self.resource, self.after)}
-        is_wrong = (
-            scheduler_amount(self.resource, current.requests.get(self.resource, 0)) == self.before
-        )
-        if not is_wrong or container.name not in (self.container, *followers):
+        has_wrong_request = _request_of(container, self.resource) == self.before
+        if not has_wrong_request or container.name not in (self.container, *followers):
             return container
-        if scheduler_amount(self.resource, current.limits.get(self.resource, 0)) == self.before:
-            current = replace(current, limits={**current.limits, **meant})
+        # A limit with the same amount has the same mistake.
+        if scheduler_amount(self.resource, resources.limits.get(self.resource, 0)) == self.before:
+            resources = replace(resources, limits={**resources.limits, **meant})
         return replace(
-            container, resources=replace(current, requests={**current.requests, **meant})
+            container, resources=replace(resources, requests={**resources.requests, **meant})
         )
 
 
@@ -99,12 +109,13 @@ class PodTooLarge(LacksRoom):
 
     @classmethod
     def of(cls, shortage: Shortage, resource: str) -> Self:
+        """Return the diagnosis for one of the resources that the nodes lack."""
         usable = shortage.most_usable(resource)
         return cls(resource, shortage.need(resource), shortage.allocatable(resource), usable)
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
-        yield from _requests(evidence.attempt.pod, evidence.causes)
+        yield from _request_remarks(evidence.attempt.pod, evidence.causes)
         workload = evidence.template_owner if evidence.causes.by_node else None
         if workload is not None and workload.paused:
             yield make_remark(
@@ -117,28 +128,31 @@ class PodTooLarge(LacksRoom):
 
     def lack(self, evidence: Evidence) -> str:
         shortage = shortage_of(evidence)
+        # Name no resource if some nodes have another cause, or are too small for another resource.
         if shortage.others or not shortage.exceeds_all(self.resource):
             return describe_nodes_without_room(
                 evidence, "is too small for it", "are too small for it"
             )
-        names = [
+        oversized = [
             name
             for name in shortage.short_everywhere
             if name != PODS and shortage.exceeds_all(name)
         ]
-        nouns = [evidence.unit(name).noun_for(1) for name in names]
-        if self._is_due_to_revision(names, evidence):
-            more = join_names([evidence.unit(name).noun for name in names])
+        nouns = [evidence.unit(name).noun_for(1) for name in oversized]
+        if self._is_due_to_revision(oversized, evidence):
+            resources = join_names([evidence.unit(name).noun for name in oversized])
             return (
-                f"the new revision requests more {more} than "
+                f"the new revision requests more {resources} than "
                 f"any node{evidence.node_scope_text} can offer"
             )
-        is_one_amount = names == [self.resource] and self.requested > self.largest
-        if is_one_amount and not refusal_clause(evidence):  # with that, the verdict is too long
+        # With a clause on the autoscaler as well, the size would make the sentence too long.
+        has_one_size_to_name = oversized == [self.resource] and self.requested > self.largest
+        if has_one_size_to_name and not refusal_clause(evidence):
             size = evidence.unit(self.resource).amount(self.largest)
-            less = "less than it requests"
             return describe_nodes_without_room(
-                evidence, f"has {size}, {less}", f"have at most {size} each, {less}"
+                evidence,
+                f"has {size}, less than it requests",
+                f"have at most {size} each, less than it requests",
             )
         request = f"its {join_names(nouns)} {inflect(len(nouns), 'request', 'requests')}"
         return describe_nodes_without_room(
@@ -146,7 +160,8 @@ class PodTooLarge(LacksRoom):
         )
 
     def _is_due_to_revision(self, resources: Sequence[str], evidence: Evidence) -> bool:
-        has_grown = all(_growth(name, evidence) > 0 for name in resources)
+        """Return whether the last revision has raised these requests, and undoing it would help."""
+        has_grown = all(_growth_of_request(name, evidence) > 0 for name in resources)
         undo = with_previous_revision(evidence) if has_grown else None
         return undo is not None and gets_further(undo, evidence)
 
@@ -155,32 +170,34 @@ class PodTooLarge(LacksRoom):
         if shortage.others or not shortage.exceeds_all(self.resource):
             return "it is too large for the nodes that it can use"
         nodes = evidence.cluster.nodes
-        larger = any(
+        has_larger_excluded_node = any(
             nodes[node].allocatable.get(self.resource, 0) > self.largest
             for group in evidence.funnel.excluded
             for node in group.nodes
         )
         unit = evidence.unit(self.resource)
-        node = f"the largest {'usable ' if larger else ''}node"
-        has = unit.number(self.largest)
+        node = f"the largest {'usable ' if has_larger_excluded_node else ''}node"
+        size = unit.number(self.largest)
         if self.requested <= self.largest:
-            has = f"{unit.number(self.usable)} beside its DaemonSets"
-        return f"it requests {unit.amount(self.requested, needed=True)}, and {node} has {has}"
+            size = f"{unit.number(self.usable)} beside its DaemonSets"
+        return f"it requests {unit.amount(self.requested, needed=True)}, and {node} has {size}"
 
     def resource_rows(self, evidence: Evidence) -> Iterator[Row]:
         shortage = shortage_of(evidence)
         yield from room_rows(evidence)
         if shortage.short_everywhere == (self.resource,):
             free = shortage.most_free(self.resource)
-            if 0 < free < self.usable * _CLEARLY_LESS:
+            if 0 < free < self.usable * _LOW_FREE_SHARE:
                 now = evidence.unit(self.resource).amount(free)
                 text = f"at most {now} beside the running pods"
                 yield Row(Label.FREE, text, is_replayed=True)
         if (proven := self.proven_request(evidence)) is not None:
-            whose = f" for container {proven.container}" if evidence.pod.spec.containers[1:] else ""
+            has_several_containers = len(evidence.pod.spec.containers) > 1
+            whose = f" for container {proven.container}" if has_several_containers else ""
             text = f"{proven.as_in} {format_exact(self.resource, proven.after)}{whose}"
+            # If the previous revision had another request, the Needs row shows that already.
             before = earlier_request(evidence.attempt.pod, self.resource, evidence.cluster)
-            yield Row(Label.FOUND, text, is_detail=bool(before))  # Needs has the earlier request
+            yield Row(Label.FOUND, text, is_detail=bool(before))
 
     def proven_request(self, evidence: Evidence) -> MeantRequest | None:
         """Return a lower request that the pod's workload has used.
@@ -193,56 +210,75 @@ class PodTooLarge(LacksRoom):
         workload = rollable_owner(pod, snapshot)
         if workload is None or VpaUpdates.of(pod).autoscaler or self.requested <= self.usable:
             return None
+
+        # A workload may have several templates, as a LeaderWorkerSet does. Only this pod's counts.
         running = [
-            other
+            other.spec
             for other in pods_of(snapshot, workload)
             if other.status.phase == "Running"
             and workload.for_pod(other).template_path == workload.template_path
         ]
-        sets = sorted(
-            replica_sets_of(snapshot, workload), key=lambda s: s.metadata.creation_timestamp or ""
+        for spec in running:
+            if meant := self._request_that_fits(spec, pod):
+                amounts = {
+                    self._requests_by_container(other).get(meant.container) for other in running
+                }
+                if len(amounts) > 1:
+                    return replace(meant, as_in="one of its other pods requests")
+                who = inflect(len(running), "its other pod requests", "its other pods request")
+                return replace(meant, as_in=who)
+
+        oldest_first = sorted(
+            replica_sets_of(snapshot, workload),
+            key=lambda replica_set: replica_set.metadata.creation_timestamp or "",
         )
-        others = inflect(len(running), "its other pod requests", "its other pods request")
-        specs = [(sibling.spec, others) for sibling in running]
-        specs += [(old.template.spec, "an older revision requests") for old in reversed(sets)]
-        by_container = self._by_container(pod.spec)
-        for number, (spec, who) in enumerate(specs):
-            for name, after in self._by_container(spec).items():
-                before = by_container.get(name, 0)
-                if after and self.requested - before + after <= self.usable:
-                    mixed = number < len(running) and any(
-                        self._by_container(p.spec).get(name) != after for p in running
-                    )
-                    clause = "one of its other pods requests" if mixed else who
-                    return MeantRequest(self.resource, before, after, name, clause)
+        for replica_set in reversed(oldest_first):
+            if meant := self._request_that_fits(replica_set.template.spec, pod):
+                return replace(meant, as_in="an older revision requests")
+        return None
+
+    def _request_that_fits(self, other_spec: PodSpec, pod: Pod) -> MeantRequest | None:
+        """Return a container's request in `other_spec` with which the pod would fit; or None."""
+        current_requests = self._requests_by_container(pod.spec)
+        for container, after in self._requests_by_container(other_spec).items():
+            before = current_requests.get(container, 0)
+            if after and self.requested - before + after <= self.usable:
+                return MeantRequest(self.resource, before, after, container)
         return None
 
     def wrong_units(self, evidence: Evidence) -> list[MeantRequest]:
-        """Return the requests with a likely wrong unit, if that of this resource is one."""
-        if (first := self._wrong_unit(evidence)) is None:
+        """Return the requests with a likely wrong unit, one for each resource that all nodes lack.
+
+        The list is empty unless the request of this diagnosis's own resource is among them.
+        """
+        if (first := self._find_wrong_unit(evidence)) is None:
             return []
         shortage = shortage_of(evidence)
-        others = (
-            self.of(shortage, other)
-            for other in shortage.short_everywhere
-            if other != self.resource
-        )
-        return [first, *filter(None, (other._wrong_unit(evidence) for other in others))]
+        requests = [first]
+        for resource in shortage.short_everywhere:
+            if resource == self.resource:
+                continue
+            if request := self.of(shortage, resource)._find_wrong_unit(evidence):
+                requests.append(request)
+        return requests
 
-    def _wrong_unit(self, evidence: Evidence) -> MeantRequest | None:
+    def _find_wrong_unit(self, evidence: Evidence) -> MeantRequest | None:
         """Return a request with a likely wrong unit, such as 500 for 500m or 512G for 512M."""
         if self.resource not in (CPU, MEMORY):
             return None
         for container in evidence.pod.spec.containers:
-            before = scheduler_amount(
-                self.resource, container.resources.requests.get(self.resource, 0)
-            )
+            before = _request_of(container, self.resource)
             if before < _MIN_FACTOR_FOR_MISTAKE * self.largest:
                 continue
-            step = 1024 if self.resource == MEMORY and before % (1 << 30) == 0 else 1000
-            number, rest = divmod(before, step if self.resource == CPU else step**3)
-            if not rest and number >= _MIN_NUMBER_FOR_MISTAKE and before // step <= self.usable:
-                return MeantRequest(self.resource, before, before // step, container.name)
+            # `step` is the factor between the written unit and the next smaller one: 1024 from Gi
+            # to Mi, and 1000 from G to M or from cores to millicores.
+            is_in_gibibytes = self.resource == MEMORY and before % (1 << 30) == 0
+            step = 1024 if is_in_gibibytes else 1000
+            written_unit = step if self.resource == CPU else step**3
+            number, remainder = divmod(before, written_unit)
+            after = before // step
+            if not remainder and number >= _MIN_NUMBER_FOR_MISTAKE and after <= self.usable:
+                return MeantRequest(self.resource, before, after, container.name)
         return None
 
     def repair(self, evidence: Evidence) -> Repair | None:
@@ -257,29 +293,32 @@ class PodTooLarge(LacksRoom):
 
         return repair_by(correct)
 
-    def _by_container(self, spec: PodSpec) -> dict[str, int]:
+    def _requests_by_container(self, spec: PodSpec) -> dict[str, int]:
+        """Return each container's request of this resource, by the container's name."""
         return {
-            each.name: scheduler_amount(
-                self.resource, each.resources.requests.get(self.resource, 0)
-            )
-            for each in spec.containers
+            container.name: _request_of(container, self.resource) for container in spec.containers
         }
 
 
-def _growth(resource: str, evidence: Evidence) -> int:
+def _request_of(container: Container, resource: str) -> int:
+    return scheduler_amount(resource, container.resources.requests.get(resource, 0))
+
+
+def _growth_of_request(resource: str, evidence: Evidence) -> int:
     """Return by how much the last change of the pod's workload has raised a request."""
     pod = evidence.attempt.pod
     before = earlier_request(pod, resource, evidence.cluster)
     return 0 if before is None else pod.spec_requests.get(resource, 0) - before
 
 
-def _requests(pod: PodView, causes: Causes) -> Iterator[Remark]:
-    short = {cause.resource for cause in causes.examples(InsufficientResource)}
+def _request_remarks(pod: PodView, causes: Causes) -> Iterator[Remark]:
+    """Yield remarks if a VerticalPodAutoscaler or an init container sets a lacking request."""
+    lacking = {cause.resource for cause in causes.examples(InsufficientResource)}
     updates = VpaUpdates.of(pod.pod)
     autoscaler = updates.autoscaler
-    names = [each.name for each in pod.pod.spec.containers]
-    for resource in sorted(short):
-        if any(updates.has_set(pod.pod, name, resource) for name in names):
+    container_names = [container.name for container in pod.pod.spec.containers]
+    for resource in sorted(lacking):
+        if any(updates.has_set(pod.pod, name, resource) for name in container_names):
             yield make_remark(
                 "set-by-autoscaler",
                 f"maxAllowed in VerticalPodAutoscaler {autoscaler} limits what its pods request",
@@ -296,30 +335,32 @@ def _requests(pod: PodView, causes: Causes) -> Iterator[Remark]:
                 init_container=request.init_container,
                 **amount_fact("request", resource, request.amount),
             )
-        if not request.plain:
-            yield from _init_order(pod, resource, request.amount)
+        if not request.plain:  # it consists of more than the request of one container
+            yield from _init_order_remarks(pod, resource, request.amount)
 
 
-def _init_order(pod: PodView, resource: str, amount: int) -> Iterator[Remark]:
+def _init_order_remarks(pod: PodView, resource: str, amount: int) -> Iterator[Remark]:
     """Yield a remark if running init containers before sidecars would lower the pod's request."""
-    steps = [each for each in pod.pod.spec.init_containers if not each.restartable]
-    sidecars = [each for each in pod.pod.spec.init_containers if each.restartable]
+    # A sidecar keeps running, so its request is added to that of each later init container.
+    init_containers = pod.pod.spec.init_containers
+    steps = [container for container in init_containers if not container.restartable]
+    sidecars = [container for container in init_containers if container.restartable]
     if not (steps and sidecars):
         return
     reordered = pod.pod.with_spec(init_containers=(*steps, *sidecars))
-    less = PodView.of(reordered, pod.accounting).spec_requests.get(resource, 0)
-    if less < amount:
-        first = [step.name for step in steps]
-        then = [sidecar.name for sidecar in sidecars]
+    reordered_amount = PodView.of(reordered, pod.accounting).spec_requests.get(resource, 0)
+    if reordered_amount < amount:
+        step_names = [step.name for step in steps]
+        sidecar_names = [sidecar.name for sidecar in sidecars]
         yield make_remark(
             "init-order",
-            f"with {join_names(first)} before {join_names(then)} the pod would request only "
-            f"{show(resource, less)} {resource}",
+            f"with {join_names(step_names)} before {join_names(sidecar_names)} "
+            f"the pod would request only {show(resource, reordered_amount)} {resource}",
             resource=resource,
-            init_steps=first,
-            sidecars=then,
+            init_steps=step_names,
+            sidecars=sidecar_names,
             **amount_fact("request", resource, amount),
-            **amount_fact("request_then", resource, less),
+            **amount_fact("request_then", resource, reordered_amount),
         )
 
 
@@ -359,22 +400,28 @@ class RequestRaised(LacksRoom):
         if shortage.exceeds_all(resource):
             is_suspect = need - origin.added <= size
         else:
+            # The nodes are only full. A small increase, such as a sidecar's, is not to blame then.
             is_large = origin.added * _LARGE_SHARE >= size
             is_suspect = is_large and need - origin.added <= shortage.most_free(resource)
-        if not is_suspect or _growth(resource, evidence) > origin.added:
+        if not is_suspect:
             return None
-        found = cls(resource, need, origin.source.value, origin.name, origin.added)
-        return found if gets_further(without_raise(origin, resource), evidence) else None
+        if _growth_of_request(resource, evidence) > origin.added:
+            return None  # the workload's own last change has added more
+        diagnosis = cls(resource, need, origin.source.value, origin.name, origin.added)
+        return diagnosis if gets_further(without_raise(origin, resource), evidence) else None
 
     def origin_of_request(self, evidence: Evidence) -> RequestOrigin:
+        """Return what has raised the pod's request, and by how much."""
         origin = request_origin(evidence.pod, self.resource, evidence.snapshot)
         assert origin is not None
         return origin
 
     def lack(self, evidence: Evidence) -> str:
         limit = "size" if shortage_of(evidence).exceeds_all(self.resource) else "free room"
-        raises = f"{self.origin_of_request(evidence).actor} raises its {self.resource} request"
-        return f"{raises} beyond the {limit} of any node{evidence.node_scope_text}"
+        return (
+            f"{self.origin_of_request(evidence).actor} raises its {self.resource} request "
+            f"beyond the {limit} of any node{evidence.node_scope_text}"
+        )
 
     def shared_reason(self, evidence: Evidence) -> str:
         return (

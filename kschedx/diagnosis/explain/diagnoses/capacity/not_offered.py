@@ -1,6 +1,12 @@
-"""The diagnoses for a resource that the nodes do not offer, or only in part."""
+"""The diagnoses for a resource that the nodes do not offer, or only in part.
 
-from collections.abc import Iterator
+A pod that requests nvidia.com/gpu stays Pending if the device plugin does not work, reports devices
+as unhealthy, or publishes another name. The plugin is the *actor*, the component that should meet
+the pod's *need* for the resource. `reason` or `lack` is the clause for the answer's first sentence,
+and the *outlook* says what happens if nobody acts: `STAYS` means "It will not fix itself."
+"""
+
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, Self
 
 from kschedx.base.record import replace
@@ -48,13 +54,16 @@ class DevicesUnhealthy(Diagnosis):
     def recognize(cls, evidence: Evidence) -> Self | None:
         if evidence.shortage is None:
             return None
-        short = evidence.causes.on_nodes_if(InsufficientResource, lambda c: is_extended(c.resource))
-        for name, cause in short:
-            if len(evidence.causes.by_node[name]) == 1:
-                status = evidence.cluster.nodes[name].node.status
-                capacity = scheduler_amount(cause.resource, status.capacity.get(cause.resource, 0))
-                if cause.used + cause.requested <= capacity:
-                    return cls(cause.resource, name, capacity, cause.allocatable)
+        lacking = evidence.causes.on_nodes_if(
+            InsufficientResource, lambda cause: is_extended(cause.resource)
+        )
+        for name, cause in lacking:
+            if len(evidence.causes.by_node[name]) != 1:
+                continue  # the node has further reasons to reject the pod
+            status = evidence.cluster.nodes[name].node.status
+            capacity = scheduler_amount(cause.resource, status.capacity.get(cause.resource, 0))
+            if cause.used + cause.requested <= capacity:  # the pod would fit if all were healthy
+                return cls(cause.resource, name, capacity, cause.allocatable)
         return None
 
     @classmethod
@@ -72,18 +81,19 @@ class DevicesUnhealthy(Diagnosis):
         yield Row(Label.FOUND, f"{healthy} on {self.node} count as healthy")
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
-        return _unless_it_stays(super().outlook(evidence))
+        return _unknown_instead_of_stays(super().outlook(evidence))
 
     def needs(self, evidence: Evidence) -> tuple[Need]:
         return (Need(NeedKind.RESOURCE, self.resource, (self.node,), certain=False),)
 
 
-def _unless_it_stays(outlook: Outlook | None) -> Outlook | None:
+def _unknown_instead_of_stays(outlook: Outlook | None) -> Outlook | None:
     """Return None instead of STAYS, as a device plugin may only be starting or restarting."""
     return None if outlook == STAYS else outlook
 
 
 HUGE_PAGES: Final = "hugepages-"
+"""The prefix of resource names such as hugepages-2Mi."""
 
 
 def _names_vendor(node: NodeView, resource: str) -> bool:
@@ -91,6 +101,42 @@ def _names_vendor(node: NodeView, resource: str) -> bool:
     vendor = resource.partition(".")[0]
     labels = node.labels.items()
     return any(key.endswith("accelerator") and value.startswith(vendor) for key, value in labels)
+
+
+def _seems_to_have_hardware(node: NodeView, resource: str, hardware_labels: Sequence[str]) -> bool:
+    """Return whether the node's status, labels or taints suggest that it has such devices.
+
+    `hardware_labels` are the node labels that are known to mark this kind of hardware.
+    """
+    if hardware_labels and resource in node.node.status.capacity:
+        return True
+    if any(node.labels.get(key, "false") != "false" for key in hardware_labels):
+        return True
+    # Nodes with devices are often tainted with the name of their resource.
+    if any(taint.key == resource for taint in node.node.spec.taints):
+        return True
+    return _names_vendor(node, resource)
+
+
+def _similar_resource(resource: str, nodes: Iterable[NodeView]) -> str:
+    """Return a resource of these nodes that may have been meant instead; empty if there is none.
+
+    That is the correct spelling, or else a relative of the resource: huge pages of another size,
+    or the same vendor's name for the same devices, such as a MIG slice of a GPU.
+    """
+    offered = sorted({name for node in nodes for name, size in node.allocatable.items() if size})
+    if intended := likely_intended_name(resource, offered):
+        return intended
+    prefix = HUGE_PAGES if resource.startswith(HUGE_PAGES) else f"{resource.split('/')[0]}/"
+    plugin = known_actor(NeedKind.RESOURCE, resource)
+    related = [
+        name
+        for name in offered
+        if plugin.shares_devices_with(known_actor(NeedKind.RESOURCE, name))
+        and name.startswith(prefix)
+    ]
+    candidates = closest_names(resource, related, 1) or related
+    return candidates[0] if candidates else ""
 
 
 class ResourceMissing(LacksRoom):
@@ -119,55 +165,50 @@ class ResourceMissing(LacksRoom):
             return None
         resource = shortage.resource
         if shortage.allocatable(resource):
-            return None
+            return None  # a node does have some of it
         nodes = [evidence.cluster.nodes[name] for name in shortage.nodes]
-        offered = sorted({name for node in nodes for name, has in node.allocatable.items() if has})
-        family = HUGE_PAGES if resource.startswith(HUGE_PAGES) else f"{resource.split('/')[0]}/"
-        known = known_actor(NeedKind.RESOURCE, resource)
-        alike = (n for n in offered if known.shares_devices_with(known_actor(NeedKind.RESOURCE, n)))
-        related = [name for name in alike if name.startswith(family)]
-        similar = likely_intended_name(resource, offered) or "".join(
-            (closest_names(resource, related, 1) or related)[:1]
-        )
+        similar = _similar_resource(resource, nodes)
         if not is_extended(resource):
             return cls(resource, similar=similar)
-        labels = known.hardware_labels
-        hardware = [
-            node
-            for node in nodes
-            if (labels and resource in node.node.status.capacity)
-            or any(node.labels.get(key, "false") != "false" for key in labels)
-            or any(taint.key == resource for taint in node.node.spec.taints)
-            or _names_vendor(node, resource)
-        ]
-        found = cls(resource, tuple(node.name for node in hardware), similar=similar)
-        actor = found.actor(evidence)
-        has_pod_there = actor.pod is not None and not actor.lacks_pod
-        return replace(found, plugin=actor.facts[1] if has_pod_there else "")
+        labels = known_actor(NeedKind.RESOURCE, resource).hardware_labels
+        hardware = tuple(
+            node.name for node in nodes if _seems_to_have_hardware(node, resource, labels)
+        )
+        diagnosis = cls(resource, hardware, similar=similar)
+        actor = diagnosis.actor(evidence)
+        if actor.pod is None or actor.lacks_pod:
+            return diagnosis
+        return replace(diagnosis, plugin=actor.pod.key)
 
     def actor(self, evidence: Evidence) -> Actor:
+        """Return the device plugin that should publish the resource, with its state."""
         nodes = self.hardware or tuple(shortage_of(evidence).nodes)
         is_selected = (
             evidence.pod.spec.node_selector and nodes[0] in evidence.target_pools.access.selected
         )
-        is_meant = self.hardware or len(evidence.cluster.nodes) == 1 or is_selected
-        return evidence.actor(Need(NeedKind.RESOURCE, self.resource, nodes, certain=bool(is_meant)))
+        # A plugin that avoids these nodes is at fault only if they are meant to have the devices.
+        should_have_devices = bool(self.hardware or len(evidence.cluster.nodes) == 1 or is_selected)
+        need = Need(NeedKind.RESOURCE, self.resource, nodes, certain=should_have_devices)
+        return evidence.actor(need)
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
         if is_extended(self.resource) and not self.similar and not is_worth_waiting(evidence):
             actor = self.actor(evidence)
-            if actor.need.certain or not actor.lacks_pod:  # it rightly avoids nodes without devices
+            # A plugin is right to have no pod on nodes that are not meant to have the devices.
+            if actor.need.certain or not actor.lacks_pod:
                 yield actor.need
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
-        silent: dict[str, list[NodeView]] = {}
+        """Yield a remark if kubelets do not report cpu, memory or ephemeral storage at all."""
+        nodes_not_reporting: dict[str, list[NodeView]] = {}
         absent = evidence.causes.on_nodes_if(InsufficientResource, lambda c: not c.allocatable)
         for name, cause in absent:
-            node, resource = evidence.cluster.nodes[name], cause.resource
+            node = evidence.cluster.nodes[name]
+            resource = cause.resource
             if resource in KUBELET_RESOURCES and resource not in node.node.status.allocatable:
-                silent.setdefault(resource, []).append(node)
-        for resource, nodes in silent.items():
+                nodes_not_reporting.setdefault(resource, []).append(node)
+        for resource, nodes in nodes_not_reporting.items():
             kubelets = inflect(len(nodes), "its kubelet does", "their kubelets do")
             yield make_remark(
                 "resource-not-reported",
@@ -183,8 +224,8 @@ class ResourceMissing(LacksRoom):
             return describe_nodes_without_room(
                 evidence, f"has no {self.resource}", f"have no {self.resource}"
             )
-        allowed = evidence.node_scope_text if evidence.funnel.excluded else ""
-        return f"no node{allowed} has {self.resource}"
+        scope = evidence.node_scope_text if evidence.funnel.excluded else ""
+        return f"no node{scope} has {self.resource}"
 
     def resource_rows(self, evidence: Evidence) -> Iterator[Row]:
         yield needs_row(self.resource, evidence)
@@ -197,6 +238,7 @@ class ResourceMissing(LacksRoom):
             yield from self._plugin_rows(evidence)
 
     def _plugin_rows(self, evidence: Evidence) -> Iterator[Row]:
+        """Yield which nodes seem to have the hardware, and if the plugin is Ready or absent."""
         actor = self.actor(evidence)
         if self.hardware:
             nodes = join_few_names(self.hardware)
@@ -211,8 +253,12 @@ class ResourceMissing(LacksRoom):
         outlook = super().outlook(evidence)
         if self.similar or not is_extended(self.resource):
             return outlook
-        may_start = (ActorState.UNKNOWN, ActorState.NOT_READY, ActorState.PENDING)
-        return _unless_it_stays(outlook) if self.actor(evidence).state in may_start else outlook
+        states_that_may_pass = (ActorState.UNKNOWN, ActorState.NOT_READY, ActorState.PENDING)
+        return (
+            _unknown_instead_of_stays(outlook)
+            if self.actor(evidence).state in states_that_may_pass
+            else outlook
+        )
 
     def meant_values(self, evidence: Evidence) -> Iterator[MeantValue]:
         if self.similar:
@@ -221,6 +267,7 @@ class ResourceMissing(LacksRoom):
     def repair(self, evidence: Evidence) -> Repair | None:
         if self.similar or not self.hardware:
             return super().repair(evidence)
+        # Assume that the nodes with the hardware publish as much as the pod needs.
         need = format_exact(self.resource, shortage_of(evidence).need(self.resource))
         nodes = (evidence.cluster.nodes[name].node for name in self.hardware)
         offering = tuple(node.with_capacity(self.resource, need) for node in nodes)

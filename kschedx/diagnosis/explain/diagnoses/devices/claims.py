@@ -1,4 +1,10 @@
-"""The diagnoses for a device claim that is missing, invalid or not usable for the pod."""
+"""The diagnoses for a Pending pod whose ResourceClaim is missing, invalid or not usable.
+
+Each class recognizes one problem of Dynamic Resource Allocation among the *causes*, the typed
+reasons for which the replayed scheduler rejects the pod. *Early* causes stop the pod before any
+node is checked. `reason` is the clause for the answer's first sentence, and `rows` are the labelled
+lines below it. `outlook` says what happens if nobody acts: `STAYS` means "It will not fix itself."
+"""
 
 from collections.abc import Iterator
 from typing import Final, Self
@@ -40,31 +46,37 @@ class DeviceClaimNotCreated(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        return min(cls._all(evidence), key=lambda found: found.exists is not False, default=None)
+        # A template that is known to be missing comes first.
+        diagnoses = cls._recognize_all(evidence)
+        return min(diagnoses, key=lambda diagnosis: diagnosis.exists is not False, default=None)
 
     @classmethod
-    def _all(cls, evidence: Evidence) -> Iterator[Self]:
+    def _recognize_all(cls, evidence: Evidence) -> Iterator[Self]:
+        """Yield a diagnosis for each of the pod's claims that has not been created."""
+        if evidence.pod.terminating:
+            return
         snapshot = evidence.snapshot
         namespace = evidence.pod.namespace
-        for cause in () if evidence.pod.terminating else early_causes(evidence):
+        for cause in early_causes(evidence):
             if isinstance(cause, devices.DeviceClaimPending):
                 templates = snapshot.all(ResourceClaimTemplate).values()
                 names = sorted(item.name for item in templates if item.namespace == namespace)
                 exists = cause.template in names if snapshot.read(ResourceClaimTemplate) else None
                 similar = [] if exists else closest_names(cause.template, names, 1)
-                yield cls(cause.template, exists, "".join(similar))
+                yield cls(cause.template, exists, similar[0] if similar else "")
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
         namespace = evidence.pod.namespace
-        for found in cls._all(evidence):
-            hint = f"; did you mean {found.similar}?" if found.similar else ""
-            state = f"does not exist in namespace {namespace}{hint}"
-            if found.exists is False:
-                message = f"ResourceClaimTemplate {found.template} {state}"
-                yield make_remark(
-                    "claim-template", message, namespace=namespace, template=found.template
+        for diagnosis in cls._recognize_all(evidence):
+            if diagnosis.exists is False:
+                template = diagnosis.template
+                hint = f"; did you mean {diagnosis.similar}?" if diagnosis.similar else ""
+                message = (
+                    f"ResourceClaimTemplate {template} does not exist "
+                    f"in namespace {namespace}{hint}"
                 )
+                yield make_remark("claim-template", message, namespace=namespace, template=template)
 
     def reason(self, evidence: Evidence) -> str:
         if self.exists is False:
@@ -84,6 +96,8 @@ class DeviceClaimNotCreated(Diagnosis):
     def needs(self, evidence: Evidence) -> Iterator[Need]:
         key = f"{evidence.pod.namespace}/{self.template}"
         if self.exists is not False:
+            # The controller could act since both the pod and the template exist. If the template
+            # was not read, only the pod's age counts.
             template = evidence.snapshot.get(ResourceClaimTemplate, key) or evidence.pod
             yield controller_need(evidence, template, certain=evidence.has_no_events)
 
@@ -145,7 +159,7 @@ class DeviceSelectorFails(Diagnosis):
         cause = evidence.attempt.error_cause
         if not isinstance(cause, devices.SelectorFailed):
             return None
-        error = cause.error.partition("\n")[0]  # the rest points at the place
+        error = cause.error.partition("\n")[0]  # further lines mark the place in the expression
         return cls(cause.claim, cause.device_class, cause.selector + 1, cause.device, error)
 
     def reason(self, evidence: Evidence) -> str:
@@ -183,7 +197,9 @@ class DevicesOutOfReach(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        cause = next(iter(evidence.only_left(devices.DevicesElsewhere).values()), None)
+        # This is empty unless all nodes that the pod may use have this cause.
+        cause_by_node = evidence.only_left(devices.DevicesElsewhere)
+        cause = next(iter(cause_by_node.values()), None)
         return None if cause is None else cls(cause.claim, cause.where, cause.pods)
 
     def reason(self, evidence: Evidence) -> str:
@@ -203,13 +219,14 @@ class DevicesOutOfReach(Diagnosis):
 
 
 OF_DRIVER: Final = (devices.PoolBlocksAll.code, devices.DeviceNotReady.code)
-_MAY_PASS: Final = (
+"""The codes of the causes that lie with the DRA driver, and not with the pod's claim."""
+_TEMPORARY_CAUSE_CODES: Final = (
     *OF_DRIVER,
     devices.DeviceClaimBeingDeleted.code,
     devices.LeftoverClaim.code,
     devices.MappedClaimInUse.code,
 )
-"""The causes that a driver, a controller or the end of another pod may remove."""
+"""The codes of the causes that a driver, a controller or the end of another pod may remove."""
 
 
 class DeviceClaimUnusable(Diagnosis):
@@ -227,23 +244,28 @@ class DeviceClaimUnusable(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        cause = _cause(evidence)
+        cause = _unusable_claim_cause(evidence)
         return None if cause is None else cls(cause.claim, cause.code)
 
     def reason(self, evidence: Evidence) -> str:
-        cause = _cause(evidence)
+        cause = _unusable_claim_cause(evidence)
         assert cause is not None
         return cause.describe(f"ResourceClaim {evidence.name(self.claim)}")
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
-        return None if self.cause in _MAY_PASS else STAYS
+        return None if self.cause in _TEMPORARY_CAUSE_CODES else STAYS
 
 
-def _cause(evidence: Evidence) -> devices.DeviceClaimCause | None:
-    if evidence.attempt.winners:
+def _unusable_claim_cause(evidence: Evidence) -> devices.DeviceClaimCause | None:
+    """Return the problem of a claim that keeps the pod Pending; None if there is none.
+
+    It can be the first early cause, the scheduler's error, or the cause on all usable nodes.
+    """
+    if evidence.attempt.winners:  # the pod fits a node
         return None
-    left = evidence.only_left(devices.DeviceClaimCause).values()
-    on_nodes = (cause for cause in left if not isinstance(cause, devices.DevicesElsewhere))
+    node_causes = evidence.only_left(devices.DeviceClaimCause).values()
+    # DevicesElsewhere has a diagnosis of its own, `DevicesOutOfReach`.
+    on_nodes = (cause for cause in node_causes if not isinstance(cause, devices.DevicesElsewhere))
     causes = (*early_causes(evidence)[:1], evidence.attempt.error_cause, *on_nodes)
     return next((cause for cause in causes if isinstance(cause, devices.DeviceClaimCause)), None)
 
@@ -284,14 +306,17 @@ class DeviceClaimFull(Diagnosis):
 
 
 def _full_claims(evidence: Evidence) -> dict[str, ResourceClaim]:
+    """Return the pod's claims that are reserved for the maximum number of other pods, by key."""
     pod = evidence.pod
-    full = {}
     if evidence.placement is not None or pod.terminating:
-        return {}
+        return {}  # the pod no longer waits for a node
+    full_claims = {}
     for entry in pod.spec.resource_claims:
         key = f"{pod.namespace}/{device_claim_name(pod, entry)}"
         claim = evidence.snapshot.get(ResourceClaim, key)
-        users = [user.uid for user in claim.status.reserved_for] if claim is not None else []
-        if claim and len(users) >= _MAX_PODS_PER_CLAIM and pod.metadata.uid not in users:
-            full[key] = claim
-    return full
+        if claim is None:
+            continue
+        user_uids = [user.uid for user in claim.status.reserved_for]
+        if len(user_uids) >= _MAX_PODS_PER_CLAIM and pod.metadata.uid not in user_uids:
+            full_claims[key] = claim
+    return full_claims
