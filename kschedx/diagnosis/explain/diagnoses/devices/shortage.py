@@ -1,4 +1,10 @@
-"""The diagnoses for nodes that have no suitable device free for the pod's claims."""
+"""Diagnoses for a pod that is Pending because no node has the devices that it claims.
+
+The pod asks for devices, such as GPUs, through Dynamic Resource Allocation (DRA). There are three
+cases, which are tried in this order: no driver publishes such devices, other claims hold them, or
+they do not suit the claim. `evidence` holds the result of replaying the scheduler for the pod.
+A diagnosis words that result as a `reason` for the headline, and as labelled `rows` below it.
+"""
 
 from collections.abc import Iterable, Iterator
 from typing import Final, Self
@@ -38,6 +44,7 @@ class DeviceShortage(Record):
 
     node: str
     cause: devices.TooFewDevices
+    """The scheduler's reason for rejecting `node`, with the findings for each device request."""
     request: RequestFindings
     """The request that the node is furthest from satisfying."""
     node_count: int
@@ -48,21 +55,15 @@ class DeviceShortage(Record):
     @classmethod
     def of(cls, evidence: Evidence) -> Self | None:
         """Return the shortage; None unless every node that the pod could use lacks devices."""
-        causes = evidence.only_left(devices.TooFewDevices)
-        if not causes:
+        cause_by_node = evidence.only_left(devices.TooFewDevices)
+        if not cause_by_node:
             return None
-        node, cause = min(causes.items(), key=lambda item: _distance(item[1]))
-        lacking = sorted(cause.lacking, key=lambda request: request.matching_count)
-        requests = [*lacking, *filter(None, [cause.stopped_at]), *cause.requests]
-        if not requests:
+        node, cause = min(cause_by_node.items(), key=lambda item: _distance_from_fitting(item[1]))
+        request = _most_troubled_request(cause)
+        if request is None:
             return None
-        counts = (
-            sum(len(group.devices) for group in request.groups if not group.other_class)
-            for each in causes.values()
-            for request in each.requests
-            if request.device_class == requests[0].device_class
-        )
-        return cls(node, cause, requests[0], len(causes), max(counts, default=0))
+        most = _most_devices_on_one_node(request.device_class, cause_by_node.values())
+        return cls(node, cause, request, len(cause_by_node), most)
 
     @property
     def groups(self) -> list[DeviceGroup]:
@@ -91,34 +92,75 @@ class DeviceShortage(Record):
         return self.request.resource or f"devices of class {self.request.device_class}"
 
 
-def _distance(cause: devices.TooFewDevices) -> tuple[bool | int, ...]:
-    """Return a sort key for how close a node is to having the devices that the pod needs."""
-    too_few = any(each.matching_count < each.free + each.missing for each in cause.lacking)
-    return too_few, *cause.distance()
+def _distance_from_fitting(cause: devices.TooFewDevices) -> tuple[bool | int, ...]:
+    """Return a sort key for how far a node is from having the devices that the pod needs.
+
+    A node whose suitable devices are merely in use sorts before a node that has too few of them.
+    """
+    has_too_few = any(_has_too_few_matching(request) for request in cause.lacking)
+    return has_too_few, *cause.distance()
+
+
+def _has_too_few_matching(request: RequestFindings) -> bool:
+    """Return whether the node could not satisfy the request even if all its devices were free."""
+    return request.matching_count < request.free + request.missing
+
+
+def _most_troubled_request(cause: devices.TooFewDevices) -> RequestFindings | None:
+    """Return the device request that best explains a node's rejection; None if none is recorded."""
+    if lacking := cause.lacking:
+        return min(lacking, key=lambda request: request.matching_count)
+    # Each request could be satisfied on its own, but not together with the others.
+    if cause.stopped_at is not None:
+        return cause.stopped_at
+    return cause.requests[0] if cause.requests else None
+
+
+def _most_devices_on_one_node(device_class: str, causes: Iterable[devices.TooFewDevices]) -> int:
+    """Return the largest number of devices of a class on any node, given each node's cause."""
+    most = 0
+    for cause in causes:
+        for request in cause.requests:
+            if request.device_class == device_class:
+                count = sum(len(group.devices) for group in request.groups if not group.other_class)
+                most = max(most, count)
+    return most
 
 
 def no_node(evidence: Evidence) -> str:
-    """Return the phrase "no node" for a sentence about missing devices."""
-    others = any(not isinstance(g.cause, devices.TooFewDevices) for g in evidence.funnel.groups)
-    return "no node that it may use" if others else "no node"
+    """Return the subject for a sentence such as "no node has devices of class X".
+
+    Nodes that are excluded for another cause, such as a taint, may have the devices. If there are
+    such nodes, the subject is "no node that it may use".
+    """
+    groups = evidence.funnel.groups
+    has_other_causes = any(not isinstance(group.cause, devices.TooFewDevices) for group in groups)
+    return "no node that it may use" if has_other_causes else "no node"
 
 
 def _claim_rows(evidence: Evidence) -> Iterator[Row]:
-    """Yield what the pod claims, and whether the search for it exceeds its time limit."""
+    """Yield a row on what the pod claims, and another if the search for devices times out."""
     yield Row(Label.NEEDS, device_shortage(evidence).cause.describe_requests())
-    for cause in list(evidence.only_left(devices.SearchTooLong).values())[:1]:
-        limit = format_count(cause.limit_seconds, "second")
+    timeouts = list(evidence.only_left(devices.SearchTooLong).values())
+    if timeouts:
+        limit = format_count(timeouts[0].limit_seconds, "second")
         yield Row(Label.WHY, f"the scheduler gives up its search for devices after {limit}")
 
 
-_DRIVER: Final = lazy_compile(r"""device\.driver\s*==\s*['"]([^'"]+)['"]""")
+_DRIVER_IN_SELECTOR: Final = lazy_compile(r"""device\.driver\s*==\s*['"]([^'"]+)['"]""")
+"""Finds the driver's name in a CEL selector such as `device.driver == "gpu.nvidia.com"`."""
 
 
-def _drivers_of(device_class: str, cluster: ClusterView) -> tuple[str, ...]:
-    item = cluster.snapshot.get(DeviceClass, device_class)
-    selectors = item.spec.selectors if item is not None else ()
-    texts = [selector.cel.expression for selector in selectors if selector.cel is not None]
-    return tuple(dict.fromkeys(name for text in texts for name in _DRIVER.findall(text)))
+def _drivers_of(class_name: str, cluster: ClusterView) -> tuple[str, ...]:
+    """Return the drivers that a DeviceClass names in its selectors; empty if none is known."""
+    device_class = cluster.snapshot.get(DeviceClass, class_name)
+    if device_class is None:
+        return ()
+    drivers: list[str] = []
+    for selector in device_class.spec.selectors:
+        if selector.cel is not None:
+            drivers.extend(_DRIVER_IN_SELECTOR.findall(selector.cel.expression))
+    return tuple(dict.fromkeys(drivers))
 
 
 class NoDevicesPublished(Diagnosis):
@@ -152,23 +194,27 @@ class NoDevicesPublished(Diagnosis):
         return f"{no_node(evidence)} has devices of class {self.device_class}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        causes = evidence.only_left(devices.TooFewDevices)
-        pools = [
-            (node, pool)
-            for node, cause in causes.items()
-            for pool in cause.pools
-            if pool.driver in self.drivers or not self.drivers
-        ]
-        others = [n for n, cause in causes.items() if any(r.groups for r in cause.lacking)]
-        if pools:
-            node, pool = min(pools, key=lambda item: item[1].empty)
+        cause_by_node = evidence.only_left(devices.TooFewDevices)
+        unusable_pools = []
+        nodes_with_other_devices = []
+        for node, cause in cause_by_node.items():
+            for pool in cause.pools:
+                # If the class names no driver, the pool of any driver may be the one that matters.
+                if pool.driver in self.drivers or not self.drivers:
+                    unusable_pools.append((node, pool))
+            if any(request.groups for request in cause.lacking):
+                nodes_with_other_devices.append(node)
+
+        if unusable_pools:
+            # Prefer a pool with a defect, such as an incomplete one, to a pool that is just empty.
+            node, pool = min(unusable_pools, key=lambda item: item[1].empty)
             yield Row(Label.FOUND, f"{node} has {pool.text()}")
-        elif others:
-            yield Row(Label.FOUND, f"devices on {join_few_names(others)}, but none of that class")
+        elif nodes_with_other_devices:
+            names = join_few_names(nodes_with_other_devices)
+            yield Row(Label.FOUND, f"devices on {names}, but none of that class")
         else:
-            yield Row(
-                Label.FOUND, f"no driver has published devices on {join_few_names(list(causes))}"
-            )
+            names = join_few_names(list(cause_by_node))
+            yield Row(Label.FOUND, f"no driver has published devices on {names}")
         yield from _claim_rows(evidence)
 
     def needs(self, evidence: Evidence) -> Iterable[Need]:
@@ -176,15 +222,19 @@ class NoDevicesPublished(Diagnosis):
 
 
 def _needed_drivers(evidence: Evidence) -> Iterator[Need]:
-    """Yield each driver that has published nothing on some nodes."""
+    """Yield a need for each driver of a requested class, with the nodes that have no devices."""
     cluster = evidence.cluster
-    silent: dict[str, list[str]] = {}
-    for name, cause in evidence.causes.on_nodes(devices.TooFewDevices):
+    empty_nodes_by_driver: dict[str, list[str]] = {}
+    for node, cause in evidence.causes.on_nodes(devices.TooFewDevices):
         for request in cause.lacking:
-            for driver in () if request.groups else _drivers_of(request.device_class, cluster):
-                silent.setdefault(driver, []).append(name)
-    for driver, nodes in silent.items():
-        yield Need(NeedKind.DEVICES, driver, tuple(nodes), certain=len(nodes) == len(cluster.nodes))
+            if request.groups:
+                continue  # some driver has published devices on this node
+            for driver in _drivers_of(request.device_class, cluster):
+                empty_nodes_by_driver.setdefault(driver, []).append(node)
+    for driver, nodes in empty_nodes_by_driver.items():
+        # If only some nodes have no devices, they may simply not have the hardware.
+        is_on_all_nodes = len(nodes) == len(cluster.nodes)
+        yield Need(NeedKind.DEVICES, driver, tuple(nodes), certain=is_on_all_nodes)
 
 
 class DevicesInUse(Diagnosis):
@@ -203,6 +253,7 @@ class DevicesInUse(Diagnosis):
     node: str
     """The node that is closest to having enough free devices."""
     matching: int
+    """The number of devices on that node that suit the claim, whether free or in use."""
     free: int
     holders: tuple[str, ...]
     """The workloads and claims that hold the node's devices."""
@@ -213,9 +264,9 @@ class DevicesInUse(Diagnosis):
         if shortage is None:
             return None
         request = shortage.request
-        if not request.missing or request.matching_count < request.free + request.missing:
+        if not request.missing or _has_too_few_matching(request):
             return None
-        holders = tuple(dict.fromkeys(_holders(shortage, evidence)))
+        holders = tuple(dict.fromkeys(_name_holders(shortage, evidence)))
         return cls(
             request.device_class, shortage.node, request.matching_count, request.free, holders
         )
@@ -229,12 +280,13 @@ class DevicesInUse(Diagnosis):
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
         outlook = super().outlook(evidence)
-        return (
-            waiting_outlook("other claims release these devices") if outlook == STAYS else outlook
-        )
+        if outlook == STAYS:
+            return waiting_outlook("other claims release these devices")
+        return outlook
 
 
-def _holders(shortage: DeviceShortage, evidence: Evidence) -> Iterator[str]:
+def _name_holders(shortage: DeviceShortage, evidence: Evidence) -> Iterator[str]:
+    """Yield the name of each workload, pod or claim that uses devices on the closest node."""
     for obstacle in shortage.obstacles:
         if isinstance(obstacle, CapacityShort | CounterShort):
             yield from (f"claim {evidence.name(claim)}" for claim in obstacle.claims)
@@ -278,66 +330,75 @@ class UnsuitableDevices(Diagnosis):
 
     def reason(self, evidence: Evidence) -> str:
         shortage = device_shortage(evidence)
-        kind = shortage.kind
+        wanted_devices = shortage.kind
         obstacle = main_obstacle(shortage)
-        some = "too many" if shortage.request.matching_count else "the"
+        # "The devices are tainted" would be wrong if some of them do suit the request.
+        quantifier = "too many" if shortage.request.matching_count else "the"
         match obstacle:
             case Tainted():
-                return f"{some} {kind} are tainted"
+                return f"{quantifier} {wanted_devices} are tainted"
             case FeatureOff(gate=gate, on_node=on_node):
-                lacks = "which the kubelet lacks" if on_node else "which is off"
-                return f"the {kind} need the feature gate {gate}, {lacks}"
+                gate_state = "which the kubelet lacks" if on_node else "which is off"
+                return f"the {wanted_devices} need the feature gate {gate}, {gate_state}"
             case NotSelected():
-                return f"the selector of its claim excludes {some} {kind}"
+                return f"the selector of its claim excludes {quantifier} {wanted_devices}"
             case None if shortage.most < (shortage.request.count or 0):
                 return f"{no_node(evidence)} has {shortage.request.describe_request()}"
         if obstacle is None and shortage.request.missing:
-            return f"{no_node(evidence)} has enough suitable {kind}"
-        if shortage.request.missing and not isinstance(obstacle, _COMBINED):
-            return f"the {kind} do not have the capacity that it claims"
+            return f"{no_node(evidence)} has enough suitable {wanted_devices}"
+        if shortage.request.missing and not isinstance(obstacle, _COMBINATION_OBSTACLES):
+            # The obstacles that remain are a lack of capacity, or of a counter that devices share.
+            return f"the {wanted_devices} do not have the capacity that it claims"
         return f"{no_node(evidence)} has a combination of devices that satisfies its claims"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         shortage = device_shortage(evidence)
         obstacle = main_obstacle(shortage)
-        same = [g for g in shortage.groups if g.obstacle and g.obstacle.code == self.obstacle]
-        count = sum(len(group.devices) for group in same)
-        which = f"{count} of them" if count < self.devices else inflect(count, "it", "all")
+        count = 0  # of the devices that the main obstacle rules out
+        for group in shortage.groups:
+            if group.obstacle and group.obstacle.code == self.obstacle:
+                count += len(group.devices)
+        affected = f"{count} of them" if count < self.devices else inflect(count, "it", "all")
+
         yield from _claim_rows(evidence)
-        yield _found(f"{format_count(self.devices, 'such device')} {shortage.place}")
+        yield _replayed_row(f"{format_count(self.devices, 'such device')} {shortage.place}")
         if isinstance(obstacle, NotSelected):
-            yield Row(
-                Label.FOUND, f'{which} {inflect(count, "fails", "fail")} "{obstacle.condition}"'
-            )
+            verb = inflect(count, "fails", "fail")
+            yield Row(Label.FOUND, f'{affected} {verb} "{obstacle.condition}"')
             if values := obstacle.describe_values():
-                yield _found(f"{inflect(count, 'its', 'their')} {values}")
+                yield _replayed_row(f"{inflect(count, 'its', 'their')} {values}")
         elif isinstance(obstacle, FeatureOff):
-            yield _found(f"the scheduler ignores {which}")
+            yield _replayed_row(f"the scheduler ignores {affected}")
         elif isinstance(obstacle, Tainted):
             taint = Taint(obstacle.key, obstacle.value, obstacle.effect)
-            yield _found(f"{which} {inflect(count, 'has', 'have')} the taint {taint}")
+            yield _replayed_row(f"{affected} {inflect(count, 'has', 'have')} the taint {taint}")
             yield Row(Label.NEEDS, "a toleration in its claim, as those of the pod do not count")
         elif obstacle is not None:
-            yield _found(f"{count} of them {obstacle.text()}")
+            yield _replayed_row(f"{count} of them {obstacle.text()}")
 
 
-_COMBINED: Final = (ConstraintViolated, TakenByThisPod, type(None))
-"""Reasons why a device that matches one request conflicts with the pod's other devices."""
+_COMBINATION_OBSTACLES: Final = (ConstraintViolated, TakenByThisPod, type(None))
+"""The obstacles, or the lack of one, if devices are unsuitable only in combination with others."""
 
 
-def _found(text: str) -> Row:
+def _replayed_row(text: str) -> Row:
+    """Return a Found row for a fact that comes from replaying the scheduler."""
     return Row(Label.FOUND, text, is_replayed=True)
 
 
 def device_shortage(evidence: Evidence) -> DeviceShortage:
-    """Return the shortage of devices, which the diagnosis has found."""
+    """Return the pod's shortage of devices. Call this only if a diagnosis of this file applies."""
     shortage = DeviceShortage.of(evidence)
     assert shortage is not None
     return shortage
 
 
 def main_obstacle(shortage: DeviceShortage) -> DeviceObstacle | None:
-    """Return the most common reason why devices are unsuitable, other than being in use."""
+    """Return the most common reason why devices are unsuitable, other than being in use.
+
+    Return None if there is no such reason, or if the node has fewer devices of the class than the
+    pod requests, so that removing an obstacle would not help.
+    """
     if shortage.device_count < (shortage.request.count or 0):
         return None
     return next((obstacle for obstacle in shortage.obstacles if not obstacle.holders()), None)

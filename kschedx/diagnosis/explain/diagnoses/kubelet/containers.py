@@ -1,4 +1,12 @@
-"""The diagnoses for a container that lacks its image, cannot be created, or does not finish."""
+"""Diagnoses for a pod that has a node, but is Pending because of one of its containers.
+
+Such a pod shows as ImagePullBackOff, CreateContainerConfigError or Init:0/1, for example. Each
+class is one explanation, and its `of` returns None if that explanation does not apply.
+
+`of` reads a `StartProgress`, which sums up the pod's status and events. Its `symptom` is the error
+of a container, or else the event about a volume or the sandbox. kschedx looks for known phrases in
+that message, and each phrase has a `Meaning`, such as `RATE_LIMITED`.
+"""
 
 from collections.abc import Iterator
 from typing import Final, Self
@@ -38,16 +46,21 @@ from kschedx.model.ecosystem.start_failures import (
 
 
 def _pull_error(progress: StartProgress) -> Reported | None:
-    return progress.error if progress.error and progress.error.reason in IMAGE_ERRORS else None
+    """Return the failing container's error if it is about the image; otherwise None."""
+    error = progress.error
+    return error if error and error.reason in IMAGE_ERRORS else None
 
 
-def _plain_name(image: str) -> str:
+def _short_image_name(image: str) -> str:
     """Return an image's name without the defaults that a container runtime adds to it."""
     return image.removeprefix("docker.io/").removeprefix("library/").removesuffix(":latest")
 
 
 def missing_pull_secret(evidence: Evidence) -> str | None:
-    """Return the name of the pull secret that the kubelet misses; empty if it gives none."""
+    """Return the name of the image pull secret that the kubelet reports as missing.
+
+    Return "" if the kubelet's event does not name the secret, and None if there is no such event.
+    """
     event = latest_event(evidence.snapshot, evidence.pod, "FailedToRetrieveImagePullSecret")
     if event is None:
         return None
@@ -81,11 +94,14 @@ class ImageNotPulled(PlacedDiagnosis):
         return cls(node, container.name, container.image, error.reason, phrase_of(error))
 
     def node_has_image(self, evidence: Evidence) -> bool:
-        """Return whether the node's status lists the image, so that the pull may be needless."""
+        """Return whether the node's status lists the image, so that the pull may be needless.
+
+        Always return False for an error whose reason names the fault, such as InvalidImageName.
+        """
         node = evidence.cluster.nodes.get(evidence.pod.spec.node_name)
         if node is None or self.error in PULL_ADVICE:
             return False
-        return _plain_name(self.image) in map(_plain_name, node.image_names)
+        return _short_image_name(self.image) in map(_short_image_name, node.image_names)
 
     def reason(self, evidence: Evidence) -> str:
         return failure_clause("its image cannot be pulled", evidence)
@@ -107,8 +123,8 @@ class ImageNotPulled(PlacedDiagnosis):
             yield Need.of_object("Secret", name)
 
 
-_OS: Final = "kubernetes.io/os"
-_ARCH: Final = "kubernetes.io/arch"
+_OS_LABEL: Final = "kubernetes.io/os"
+_ARCH_LABEL: Final = "kubernetes.io/arch"
 WINDOWS: Final = "windows"
 
 
@@ -142,30 +158,39 @@ class WrongPlatform(PlacedDiagnosis):
             return None
         node = evidence.snapshot.get(Node, pod.spec.node_name)
         labels = node.labels if node is not None else {}
-        reported = error.meaning is Meaning.WRONG_PLATFORM
-        unexplained = error.meaning is None and error.reason in ("ErrImagePull", "ImagePullBackOff")
-        if reported or (unexplained and labels.get(_OS) == WINDOWS and not selects(pod, _OS)):
-            platform = labels.get(_OS, ""), labels.get(_ARCH, "")
-            return cls(pod.spec.node_name, progress.container.image, *platform, reported)
-        return None
+        node_os = labels.get(_OS_LABEL, "")
+        is_reported = error.meaning is Meaning.WRONG_PLATFORM
+        if not is_reported:
+            # Guess a Linux image if a pull fails for no known reason on a Windows node that the
+            # pod has not asked for.
+            is_failed_pull = error.reason in ("ErrImagePull", "ImagePullBackOff")
+            is_unexplained = is_failed_pull and error.meaning is None
+            if not is_unexplained or node_os != WINDOWS or selects(pod, _OS_LABEL):
+                return None
+        architecture = labels.get(_ARCH_LABEL, "")
+        return cls(pod.spec.node_name, progress.container.image, node_os, architecture, is_reported)
 
     def platform_label(self) -> str:
-        return _OS if self.os == WINDOWS else _ARCH
+        """Return the key of the node label by which the pod could avoid the wrong platform."""
+        return _OS_LABEL if self.os == WINDOWS else _ARCH_LABEL
 
     def reason(self, evidence: Evidence) -> str:
         if not self.reported:
             return "its image cannot be pulled, and the node runs Windows"
         if self.os == WINDOWS:
-            version = "the version of " if selects(evidence.pod, _OS) else ""
+            # A pod that asks for Windows presumably has a Windows image, but for another version.
+            version = "the version of " if selects(evidence.pod, _OS_LABEL) else ""
             return f"its image does not exist for {version}Windows, which the node runs"
         platform = "/".join(filter(None, (self.os, self.architecture)))
-        return f"its image does not exist for the node's platform{platform and f' {platform}'}"
+        suffix = f" {platform}" if platform else ""
+        return f"its image does not exist for the node's platform{suffix}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         if self.image:
             yield Row(Label.NEEDS, f"image {self.image}")
         yield reported_row(evidence)
-        if not selects(evidence.pod, key := self.platform_label()):
+        key = self.platform_label()
+        if not selects(evidence.pod, key):
             yield Row(Label.WHY, f"the pod does not select {key}, and the scheduler ignores images")
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
@@ -173,16 +198,22 @@ class WrongPlatform(PlacedDiagnosis):
 
 
 def selects(pod: Pod, key: str) -> bool:
-    """Return whether the pod's selector or required node affinity has this label key."""
-    keys = {
-        *pod.spec.node_selector,
-        *(requirement.key for requirement in required_expressions(pod.spec)),
-    }
-    return not keys.isdisjoint((key, f"beta.{key}"))
+    """Return whether the pod's nodeSelector or required node affinity uses this label key.
+
+    The deprecated form of the key, such as beta.kubernetes.io/os, counts too.
+    """
+    selected_keys = set(pod.spec.node_selector)
+    selected_keys.update(requirement.key for requirement in required_expressions(pod.spec))
+    return key in selected_keys or f"beta.{key}" in selected_keys
 
 
-_REASONS: Final = ("CreateContainerConfigError", *VOLUME_EVENTS)
-_MEANINGS: Final = (Meaning.MISSING_KEY, Meaning.MISSING_SECRET, Meaning.MISSING_CONFIG_MAP)
+_MISSING_OBJECT_REASONS: Final = ("CreateContainerConfigError", *VOLUME_EVENTS)
+"""The kubelet's reasons under which a missing ConfigMap, Secret or key is reported."""
+_MISSING_OBJECT_MEANINGS: Final = (
+    Meaning.MISSING_KEY,
+    Meaning.MISSING_SECRET,
+    Meaning.MISSING_CONFIG_MAP,
+)
 
 
 class MissingConfiguration(PlacedDiagnosis):
@@ -203,43 +234,50 @@ class MissingConfiguration(PlacedDiagnosis):
 
     @classmethod
     def of(cls, progress: StartProgress, evidence: Evidence) -> Self | None:
-        reported = progress.symptom
-        if reported is None or reported.reason not in _REASONS:
+        symptom = progress.symptom
+        if symptom is None or symptom.reason not in _MISSING_OBJECT_REASONS:
             return None
-        phrase = reported.phrase(*_MEANINGS)
+        phrase = symptom.phrase(*_MISSING_OBJECT_MEANINGS)
         if phrase is None or progress.is_starting_normally:
             return None
-        key, name = ("", "", *phrase.names)[-2:]
+        # A phrase names nothing, or the object, or a key and then the object.
+        name = phrase.names[-1] if phrase.names else ""
+        key = phrase.names[-2] if len(phrase.names) > 1 else ""
         if "/" in name and not key:
-            return None  # no such object can exist, so the message is about another store
-        if of_volume := reported.phrase(Meaning.VOLUME_SECRET):
-            name = "/".join(reversed(of_volume.names))
+            # No ConfigMap or Secret has a slash in its name, so this is about an external store.
+            return None
+        driver_secret = symptom.phrase(Meaning.VOLUME_SECRET)
+        if driver_secret:
+            # This phrase names the Secret and then its namespace. Make it "namespace/name".
+            name = "/".join(reversed(driver_secret.names))
         return cls(
-            evidence.pod.spec.node_name,
-            "Secret" if "secret" in phrase.template.lower() else "ConfigMap",
-            evidence.name(name),
-            phrase.meaning is Meaning.MISSING_KEY,
-            key,
-            progress.container.name if progress.container is not None else "",
-            of_volume is not None,
+            node=evidence.pod.spec.node_name,
+            kind="Secret" if "secret" in phrase.template.lower() else "ConfigMap",
+            name=evidence.name(name),
+            lacks_key=phrase.meaning is Meaning.MISSING_KEY,
+            key=key,
+            container=progress.container.name if progress.container is not None else "",
+            for_driver=driver_secret is not None,
         )
 
-    def _object(self) -> str:
+    def _describe_object(self) -> str:
         return f"{self.kind} {self.name}" if self.name else f"a {self.kind} that it uses"
 
     def reason(self, evidence: Evidence) -> str:
         if symptom_of(evidence).is_stale(evidence.cluster.calendar):
+            # The object may exist by now, so report only the old error and its age.
             return failure_clause("", evidence)
         if self.lacks_key:
-            return f"{self._object()} lacks {f'the key {self.key}' if self.key else 'a key'}"
-        return f"{self._object()} does not exist"
+            key = f"the key {self.key}" if self.key else "a key"
+            return f"{self._describe_object()} lacks {key}"
+        return f"{self._describe_object()} does not exist"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        # If the verdict names both the object and the key, the kubelet's words add nothing.
+        # If the headline names both the object and the key, the kubelet's words add nothing.
         is_current = not symptom_of(evidence).is_stale(evidence.cluster.calendar)
-        is_said = is_current and bool(self.name and self.key)
+        repeats_headline = is_current and bool(self.name and self.key)
         for row in super().rows(evidence):
-            yield row.as_detail() if is_said else row
+            yield row.as_detail() if repeats_headline else row
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
         if symptom_of(evidence).is_stale(evidence.cluster.calendar):
@@ -247,13 +285,19 @@ class MissingConfiguration(PlacedDiagnosis):
         return waiting_outlook(f"that {'key' if self.lacks_key else self.kind} exists")
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
-        if "/" not in self.name:
-            missing = ("key", self.key) if self.lacks_key else (self.kind, self.name)
-            yield Need.of_object(*missing)
+        if "/" in self.name:
+            return  # the object is in another namespace
+        if self.lacks_key:
+            yield Need.of_object("key", self.key)
+        else:
+            yield Need.of_object(self.kind, self.name)
 
 
-_VAGUE: Final = {Meaning.UNREACHABLE, Meaning.TIMED_OUT}
-"""What the runtime's errors also seem to say when its first process is killed."""
+_VAGUE_MEANINGS: Final = {Meaning.UNREACHABLE, Meaning.TIMED_OUT}
+"""Meanings that do not rule out a memory limit as the cause.
+
+If the runtime's first process is killed, its error can read like a lost connection or a timeout.
+"""
 
 
 class MemoryLimitTooLow(PlacedDiagnosis):
@@ -273,55 +317,69 @@ class MemoryLimitTooLow(PlacedDiagnosis):
     @classmethod
     def of(cls, progress: StartProgress, evidence: Evidence) -> Self | None:
         failure = progress.symptom
-        if (
-            failure is None
-            or failure.reason not in RUNTIME_FAILURES
-            or progress.is_starting_normally
-        ):
+        if failure is None or failure.reason not in RUNTIME_FAILURES:
             return None
+        if progress.is_starting_normally:
+            return None
+
         meanings = {phrase.meaning for phrase in failure.phrases}
-        blamed = Meaning.MEMORY_LIMIT in meanings
-        if not (blamed or meanings <= _VAGUE):
+        error_blames_limit = Meaning.MEMORY_LIMIT in meanings
+        if not error_blames_limit and not meanings <= _VAGUE_MEANINGS:
+            return None  # the error names another cause
+
+        failing_container = progress.container if progress.error else None
+        containers = _limiting_containers(evidence.pod, failing_container)
+        if not containers:
             return None
-        limited = _limited(evidence.pod, progress.container if progress.error else None)
-        if not limited or not (blamed or sum(map(_bytes, limited)) < TINY_MEMORY_LIMIT):
+        if not error_blames_limit and sum(map(_memory_limit, containers)) >= TINY_MEMORY_LIMIT:
             return None
-        lowest = min(limited, key=_bytes)
+
+        lowest = min(containers, key=_memory_limit)
         limit = str(lowest.resources.limits[MEMORY])
-        if not (meanings or likely_intended_memory(limit)):
-            return None  # an unknown error says nothing against a limit that may be meant
+        if not meanings and not likely_intended_memory(limit):
+            # If the error has no known phrase, blame only a limit that is a typo, such as 128m.
+            return None
         return cls(evidence.pod.spec.node_name, lowest.name, limit)
 
     def reason(self, evidence: Evidence) -> str:
-        what = "its sandbox" if progress_of(evidence).error is None else "a container"
-        return f"{what} does not start, and its memory limit is only {self.limit}"
+        failing_part = "its sandbox" if progress_of(evidence).error is None else "a container"
+        return f"{failing_part} does not start, and its memory limit is only {self.limit}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         yield reported_row(evidence)
-        if meant := likely_intended_memory(self.limit):
-            yield Row(Label.WHY, f"for memory, {meant.explanation}")
+        if correction := likely_intended_memory(self.limit):
+            yield Row(Label.WHY, f"for memory, {correction.explanation}")
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
         return STAYS
 
 
-def _bytes(container: Container) -> int:
+def _memory_limit(container: Container) -> int:
+    """Return a container's memory limit in bytes; 0 if it has none."""
     return scheduler_amount(MEMORY, container.resources.limits.get(MEMORY, 0))
 
 
-def _limited(pod: Pod, failing: Container | None) -> tuple[Container, ...]:
-    """Return the containers whose limits bound the failing container, or else the sandbox."""
-    if failing is not None and _bytes(failing):
+def _limiting_containers(pod: Pod, failing: Container | None) -> tuple[Container, ...]:
+    """Return the containers whose memory limits add up to the limit that applies; empty if none.
+
+    `failing` is the container that does not start, or None if the sandbox does not. Its own limit
+    applies if it has one, and otherwise the limit of the pod's cgroup. A pod-level limit is
+    returned as a container without a name.
+    """
+    if failing is not None and _memory_limit(failing):
         return (failing,)
-    if pod.spec.resources is not None and _bytes(whole := Container(resources=pod.spec.resources)):
-        return (whole,)
-    inits = pod.spec.init_containers
+    if pod.spec.resources is not None:
+        whole_pod = Container(resources=pod.spec.resources)
+        if _memory_limit(whole_pod):
+            return (whole_pod,)
+    init_containers = pod.spec.init_containers
     containers = pod.spec.containers
-    if not all(map(_bytes, (*inits, *containers))):
+    if not all(map(_memory_limit, (*init_containers, *containers))):
         return ()  # the pod's cgroup has a limit only if every container has one
-    return max(
-        (containers, *((each,) for each in inits)), key=lambda running: sum(map(_bytes, running))
-    )
+    # The main containers run together, and each init container alone. The largest phase counts.
+    phases: list[tuple[Container, ...]] = [containers]
+    phases.extend((container,) for container in init_containers)
+    return max(phases, key=lambda phase: sum(map(_memory_limit, phase)))
 
 
 class InitContainerUnfinished(PlacedDiagnosis):
@@ -342,23 +400,28 @@ class InitContainerUnfinished(PlacedDiagnosis):
         container = progress.container
         error = progress.error
         pod = evidence.pod
-        if (
-            progress.is_starting_normally
-            or container is None
-            or container not in pod.spec.init_containers
-        ):
+        if progress.is_starting_normally:
+            return None
+        if container is None or container not in pod.spec.init_containers:
             return None
         if error is not None and error.reason != "CrashLoopBackOff":
-            return None
+            return None  # the container cannot be started, which `ContainerNotCreated` explains
         fails = error is not None or progress.restarts > 0
         node = pod.spec.node_name
-        actor = evidence.actor(Need(NeedKind.SERVICE, container.name, (node,)))
-        waits_for = evidence.workload_of(actor.pod) if actor.is_broken and actor.pod else ""
+        # Init containers often wait for another service. Look for a broken one that may be meant.
+        service = evidence.actor(Need(NeedKind.SERVICE, container.name, (node,)))
+        waits_for = evidence.workload_of(service.pod) if service.is_broken and service.pod else ""
         return cls(node, container.name, progress.restarts, fails, container.restartable, waits_for)
 
     def reason(self, evidence: Evidence) -> str:
-        running = "has not passed its startup probe" if self.sidecar else "has not finished"
-        return f"its init container {self.container} {'keeps failing' if self.fails else running}"
+        if self.fails:
+            problem = "keeps failing"
+        elif self.sidecar:
+            # A sidecar never finishes. The kubelet goes on once the sidecar counts as started.
+            problem = "has not passed its startup probe"
+        else:
+            problem = "has not finished"
+        return f"its init container {self.container} {problem}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         fault = fault_of(evidence.pod, evidence.cluster) if self.restarts else None
@@ -391,8 +454,8 @@ class ContainerNotCreated(PlacedDiagnosis):
         container = progress.container
         if error is None or container is None:
             return None
-        root = error.meaning is Meaning.RUNS_AS_ROOT
-        return cls(evidence.pod.spec.node_name, container.name, error.reason, root)
+        may_be_root = error.meaning is Meaning.RUNS_AS_ROOT
+        return cls(evidence.pod.spec.node_name, container.name, error.reason, may_be_root)
 
     def reason(self, evidence: Evidence) -> str:
         return failure_clause(f"the kubelet cannot start its container {self.container}", evidence)

@@ -1,4 +1,10 @@
-"""The diagnoses for a pod that has a node and does not start, although it reports no error."""
+"""Diagnoses for a pod that has a node and does not start, although it reports no error.
+
+The node may be down, the pod may simply be new, or the kubelet may not have picked the pod up.
+`NotStarted` is the answer if nothing else applies. Each class has a method `of`, which returns None
+unless the diagnosis applies. It reads a `StartProgress`, which sums up the pod's status, its events
+and the state of its node.
+"""
 
 from collections.abc import Iterator
 from typing import Final, Self
@@ -26,14 +32,16 @@ from kschedx.model.cluster.start_progress import StartProgress
 from kschedx.model.cluster.statements import Origin
 from kschedx.model.ecosystem.taints import NOT_READY, UNREACHABLE
 
-_REASONS: Final = {
+_REASON_BY_READY_STATUS: Final = {
     "Gone": "its node does not exist",
     "Unknown": "its node has stopped reporting",
     "False": "its node is not Ready",
 }
-_TAINTS: Final = {"Unknown": UNREACHABLE, "False": NOT_READY}
-_READY_AGAIN: Final = "the node has become Ready again since it got the pod"
-_PULLED: Final = waiting_outlook("its image is pulled")
+"""The headline's reason for each status of a node's Ready condition; "Gone" is a deleted node."""
+_TAINT_BY_READY_STATUS: Final = {"Unknown": UNREACHABLE, "False": NOT_READY}
+"""The key of the taint that Kubernetes gives a node for each status of its Ready condition."""
+_READY_AGAIN_TEXT: Final = "the node has become Ready again since it got the pod"
+_WAITS_FOR_IMAGE: Final = waiting_outlook("its image is pulled")
 
 
 class OwnNodeDown(PlacedDiagnosis):
@@ -49,22 +57,25 @@ class OwnNodeDown(PlacedDiagnosis):
 
     @classmethod
     def of(cls, progress: StartProgress, evidence: Evidence) -> Self | None:
-        # A kubelet that is not Ready still reports, and its pod may be the missing network plugin.
-        explained = progress.container is not None or progress.setback is not None
-        not_ready = (
-            progress.node_ready == "False" and not explained and not progress.is_starting_normally
+        # A kubelet that is not Ready still reports, and this pod may be the network plugin that
+        # the node lacks. So blame such a node only if the pod shows no problem of its own.
+        has_own_problem = progress.container is not None or progress.setback is not None
+        waits_for_ready_node = (
+            progress.node_ready == "False"
+            and not has_own_problem
+            and not progress.is_starting_normally
         )
-        if progress.node_down or not_ready:
-            node = evidence.pod.spec.node_name
-            owner = evidence.template_owner
-            pinned = owner is not None and owner.template.spec.node_name == node
-            return cls(node, progress.node_ready, pinned)
-        return None
+        if not (progress.node_down or waits_for_ready_node):
+            return None
+        node = evidence.pod.spec.node_name
+        owner = evidence.template_owner
+        pinned = owner is not None and owner.template.spec.node_name == node
+        return cls(node, progress.node_ready, pinned)
 
     def reason(self, evidence: Evidence) -> str:
         if self.pinned and self.ready == "Gone":
             return "its template sets nodeName to that node, which does not exist"
-        return _REASONS[self.ready]
+        return _REASON_BY_READY_STATUS[self.ready]
 
     def origin(self, evidence: Evidence) -> Origin | None:
         node = evidence.snapshot.get(Node, self.node)
@@ -72,13 +83,14 @@ class OwnNodeDown(PlacedDiagnosis):
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         view = evidence.cluster.nodes.get(self.node)
-        if view is not None and (ready := condition_of(view.node, "Ready")) and ready.message:
-            yield Row.of(
-                Label.REPORTED,
-                Reported.of_condition(view.node, ready).summary(evidence.cluster.calendar),
-            )
-        if self.pinned and view is None and (nodes := evidence.cluster.nodes):
-            yield Row(Label.FOUND, join_names(nearest_first(self.node, nodes)))
+        if view is not None:
+            ready = condition_of(view.node, "Ready")
+            if ready and ready.message:
+                reported = Reported.of_condition(view.node, ready)
+                yield Row.of(Label.REPORTED, reported.summary(evidence.cluster.calendar))
+        elif self.pinned and evidence.cluster.nodes:
+            # The template names a node that does not exist, so list nodes with similar names.
+            yield Row(Label.FOUND, join_names(nearest_first(self.node, evidence.cluster.nodes)))
         if self.pinned:
             owner = evidence.own_workload
             yield Row(
@@ -90,23 +102,27 @@ class OwnNodeDown(PlacedDiagnosis):
     def outlook(self, evidence: Evidence) -> Outlook | None:
         if self.ready == "Gone":
             return waiting_outlook("a node of that name joins the cluster") if self.pinned else None
-        stays = self.pinned or self._is_never_evicted(evidence)
-        return waiting_outlook("that node is Ready again") if stays else None
+        is_tied_to_node = self.pinned or self._is_never_evicted(evidence)
+        return waiting_outlook("that node is Ready again") if is_tied_to_node else None
 
     def _is_never_evicted(self, evidence: Evidence) -> bool:
-        return self.ready != "Gone" and any(
-            toleration.key in ("", _TAINTS[self.ready])
+        """Return whether the pod tolerates the taint of its unhealthy node without a time limit."""
+        if self.ready == "Gone":
+            return False
+        # In a toleration, an empty key or effect matches every taint.
+        return any(
+            toleration.key in ("", _TAINT_BY_READY_STATUS[self.ready])
             and toleration.effect in ("", NO_EXECUTE)
             and toleration.toleration_seconds is None
             for toleration in evidence.pod.spec.tolerations
         )
 
     def meant_values(self, evidence: Evidence) -> Iterator[MeantValue]:
-        is_missing = self.pinned and self.ready == "Gone"
-        if is_missing and (
-            meant := likely_intended_node(self.node, evidence.cluster, by_label=False)
-        ):
-            yield MeantValue("nodeName", self.node, meant)
+        """Yield the correction of the template's nodeName, if that looks like a misspelling."""
+        if not self.pinned or self.ready != "Gone":
+            return
+        if intended_node := likely_intended_node(self.node, evidence.cluster, by_label=False):
+            yield MeantValue("nodeName", self.node, intended_node)
 
 
 class Starting(PlacedDiagnosis):
@@ -120,6 +136,7 @@ class Starting(PlacedDiagnosis):
         return cls(evidence.pod.spec.node_name) if progress.is_starting_normally else None
 
     def reason(self, evidence: Evidence) -> str:
+        # Without the exact time of the snapshot, the pod may have waited longer than it seems.
         return "it is starting" if progress_of(evidence).exact else "it reports no error so far"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
@@ -137,11 +154,9 @@ class Starting(PlacedDiagnosis):
         progress = progress_of(evidence)
         if progress.container is not None:
             return waiting_outlook(f"its init container {progress.container.name} is done")
-        return (
-            _PULLED
-            if progress.pulling
-            else waiting_outlook("the kubelet has started its containers")
-        )
+        if progress.pulling:
+            return _WAITS_FOR_IMAGE
+        return waiting_outlook("the kubelet has started its containers")
 
 
 class NotStarted(PlacedDiagnosis):
@@ -170,25 +185,26 @@ class NotStarted(PlacedDiagnosis):
 
     def reason(self, evidence: Evidence) -> str:
         if evidence.pod.runs_its_containers:
-            inits = evidence.pod.status.init_container_statuses
-            stated = (f"waits for init container {each.name}" for each in inits if not each.ready)
-            return (
-                f"its containers are already running, but its status {next(stated, 'is Pending')}"
-            )
+            # The pod's status contradicts itself.
+            statuses = evidence.pod.status.init_container_statuses
+            unready = [status.name for status in statuses if not status.ready]
+            stated = f"waits for init container {unready[0]}" if unready else "is Pending"
+            return f"its containers are already running, but its status {stated}"
         if self.pulling:
             return "the node is still pulling its image"
-        some = "all " if evidence.pod.has_started_container else ""
-        return f"the kubelet has not created {some}its containers"
+        quantifier = "all " if evidence.pod.has_started_container else ""
+        return f"the kubelet has not created {quantifier}its containers"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         yield from time_on_node_rows(progress_of(evidence))
+        # Without a SandboxChanged event, `interrupted` means that the node became Ready again.
         if self.interrupted and not latest_event(evidence.snapshot, evidence.pod, "SandboxChanged"):
-            yield Row(Label.FOUND, _READY_AGAIN)
+            yield Row(Label.FOUND, _READY_AGAIN_TEXT)
         if Event.__name__ in evidence.snapshot.unread:
             yield Row(Label.UNSURE, "the pod's events could not be listed")
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
-        return _PULLED if self.pulling else None
+        return _WAITS_FOR_IMAGE if self.pulling else None
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
         has_network = self.sandbox_ready or evidence.pod.runs_its_containers
@@ -197,17 +213,21 @@ class NotStarted(PlacedDiagnosis):
 
 
 def _was_interrupted(progress: StartProgress, evidence: Evidence) -> bool:
+    """Return whether the pod's sandbox or node seems to have restarted since the pod was placed."""
     if latest_event(evidence.snapshot, evidence.pod, "SandboxChanged"):
         return True
     view = evidence.cluster.nodes.get(evidence.pod.spec.node_name)
     ready = condition_of(view.node, "Ready") if view is not None else None
     if view is None or ready is None or ready.status != "True":
         return False
-    since = evidence.seconds_since(ready.last_transition_time)
-    age = evidence.seconds_since(view.node.metadata.creation_timestamp)
-    if since is None or progress.seconds is None or since >= progress.seconds:
+    seconds_ready = evidence.seconds_since(ready.last_transition_time)
+    node_age = evidence.seconds_since(view.node.metadata.creation_timestamp)
+    if seconds_ready is None or progress.seconds is None:
         return False
-    return age is not None and age - since > AGENT_SECONDS  # not its first start
+    if seconds_ready >= progress.seconds:
+        return False  # the node has been Ready for as long as it has had the pod
+    # A node that became Ready soon after its creation was starting for the first time.
+    return node_age is not None and node_age - seconds_ready > AGENT_SECONDS
 
 
 class KubeletSilent(PlacedDiagnosis):
@@ -242,10 +262,13 @@ class KubeletSilent(PlacedDiagnosis):
             return
         yield from time_on_node_rows(progress_of(evidence))
         node = evidence.cluster.nodes.get(self.node)
-        pods = [pod.pod for pod in node.pods if pod.key != evidence.pod.key] if node else []
-        others = sum(pod.pending and not pod.status.container_statuses for pod in pods)
-        also = f", nor for {format_count(others, 'other pod')} there" if others else ""
-        yield Row(Label.FOUND, f"no container status for the pod{also}")
+        views = node.pods if node else ()
+        other_pods = [view.pod for view in views if view.key != evidence.pod.key]
+        silent_count = sum(pod.pending and not pod.status.container_statuses for pod in other_pods)
+        text = "no container status for the pod"
+        if silent_count:
+            text += f", nor for {format_count(silent_count, 'other pod')} there"
+        yield Row(Label.FOUND, text)
         if sign := why_kubelet_missed_pod(evidence):
             yield Row(Label.FOUND, sign)
 
@@ -257,17 +280,17 @@ def is_export(evidence: Evidence) -> bool:
 
 
 def why_kubelet_missed_pod(evidence: Evidence) -> str:
-    """Return why the kubelet seems to work and to have missed the pod; empty without evidence."""
+    """Return a sign that the kubelet works and has only missed this pod; "" if there is none."""
     progress = progress_of(evidence)
     node = evidence.cluster.nodes.get(evidence.pod.spec.node_name)
     if node is None or progress.node_ready != "True" or not progress.seconds:
         return ""
-    ages = (
-        evidence.seconds_since(pod.pod.metadata.creation_timestamp)
-        for pod in node.pods
-        # A kubelet starts static pods even if it does not hear from the API server.
-        if pod.pod.status.container_statuses and MIRROR not in pod.pod.metadata.annotations
-    )
-    if any(age is not None and age < progress.seconds for age in ages):
-        return "the kubelet has picked up newer pods"
-    return _READY_AGAIN if _was_interrupted(progress, evidence) else ""
+    for view in node.pods:
+        pod = view.pod
+        # Static pods prove nothing: a kubelet starts them without hearing from the API server.
+        if not pod.status.container_statuses or MIRROR in pod.metadata.annotations:
+            continue
+        age = evidence.seconds_since(pod.metadata.creation_timestamp)
+        if age is not None and age < progress.seconds:
+            return "the kubelet has picked up newer pods"
+    return _READY_AGAIN_TEXT if _was_interrupted(progress, evidence) else ""

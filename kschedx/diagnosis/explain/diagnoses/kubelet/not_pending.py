@@ -1,4 +1,10 @@
-"""The diagnoses for a pod that runs, has ended or is being deleted."""
+"""Diagnoses for a pod that runs, has ended or is being deleted.
+
+Users also ask "why is this pod not scheduled?" about pods that do not wait for the scheduler. These
+diagnoses say what state such a pod is in. Each `recognize` returns None unless its diagnosis
+applies. `state` and `reason` make the headline, as in "Pod web was rejected by n1: the node had too
+little free cpu", and `rows` are the labelled facts below it.
+"""
 
 from collections.abc import Iterable, Iterator
 from typing import Final, Self
@@ -10,7 +16,7 @@ from kschedx.diagnosis.explain.forecasts.outlook import Outlook, waiting_outlook
 from kschedx.diagnosis.explain.leads.waits import finalizer_needs
 from kschedx.diagnosis.explain.reported.placement import is_rejected, rejection_reason
 from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.api.node import NO_EXECUTE, Node
+from kschedx.model.api.node import NO_EXECUTE, Node, Taint
 from kschedx.model.api.pod import MIRROR, Pod
 from kschedx.model.cluster.clock import CONTROLLER_SECONDS, format_age
 from kschedx.model.cluster.events import Reported
@@ -24,10 +30,14 @@ from kschedx.model.cluster.workload_progress import on_dead_nodes
 from kschedx.model.ecosystem.kubelet import OUT_OF
 
 SCHEDULER_CHECKS: Final = (OUT_OF, "NodeAffinity", "NodePorts", "TaintToleration")
-"""Prefixes of those reasons of the kubelet to reject a pod that the scheduler checks too."""
+"""Prefixes of the kubelet's reasons for rejecting a pod that the scheduler would also check.
+
+A rejection for such a reason suggests that the pod has bypassed the scheduler.
+"""
 
 
 _EVICTING_TAINT: Final = ("node.kubernetes.io/unreachable", NO_EXECUTE)
+"""The key and effect of the taint that evicts pods from a node that does not respond."""
 
 
 class RejectedByKubelet(Diagnosis):
@@ -64,19 +74,21 @@ class RejectedByKubelet(Diagnosis):
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         if request := evidence.attempt.pod.spec_requests.get(self.resource):
-            yield Row(Label.NEEDS, Unit.of(self.resource, request, ()).amount(request, needed=True))
+            unit = Unit.of(self.resource, request, ())
+            yield Row(Label.NEEDS, unit.amount(request, needed=True))
         yield _status_row(evidence)
         if self.named_by_hand and self.error.startswith(SCHEDULER_CHECKS):
-            bypass = (
-                "its template sets spec.nodeName, which bypasses the scheduler and any autoscaler"
+            yield Row(
+                Label.WHY,
+                "its template sets spec.nodeName, which bypasses the scheduler and any autoscaler",
             )
-            yield Row(Label.WHY, bypass)
 
     def origin(self, evidence: Evidence) -> Origin | None:
         return Origin.of(evidence.pod, "status")
 
 
 def _status_row(evidence: Evidence) -> Row:
+    """Return the row that quotes the pod's status.reason and status.message."""
     status = evidence.pod.status
     origin = Origin.of(evidence.pod, "status")
     report = Reported.of(status.reason or "Unknown", status.message, origin)
@@ -147,12 +159,17 @@ class BeingDeleted(Diagnosis):
             names = noun_and_names("finalizer", self.finalizers)
             count = len(self.finalizers)
             return waiting_outlook(f"its {names} {inflect(count, 'is', 'are')} removed")
-        is_due = (evidence.seconds_since(self.deadline) or 0) > CONTROLLER_SECONDS
-        return None if self.node or is_due else waiting_outlook("Kubernetes has removed it")
+        is_overdue = (evidence.seconds_since(self.deadline) or 0) > CONTROLLER_SECONDS
+        # Promise nothing if a kubelet must confirm the deletion, or if it is already late.
+        if self.node or is_overdue:
+            return None
+        return waiting_outlook("Kubernetes has removed it")
 
 
 def _placed_state(pod: Pod) -> str:
-    return f"is {'Running ' if pod.status.phase == 'Running' else ''}on {pod.spec.node_name}"
+    """Return "is Running on NODE", or "is on NODE" for a pod in any other phase."""
+    phase = "Running " if pod.status.phase == "Running" else ""
+    return f"is {phase}on {pod.spec.node_name}"
 
 
 class OnDeadNode(Diagnosis):
@@ -180,21 +197,29 @@ class OnDeadNode(Diagnosis):
 
 
 def eviction_row(pod: Pod, evidence: Evidence) -> Row:
-    """Return whether and when Kubernetes evicts a pod from a node that does not respond."""
+    """Return a row on whether and when Kubernetes evicts a pod whose node does not respond."""
     node = evidence.snapshot.all(Node)[pod.spec.node_name]
-    taint = next((t for t in node.spec.taints if (t.key, t.effect) == _EVICTING_TAINT), None)
     if pod.terminating:
         return Row(
             Label.WHY, "the pod is being deleted, and no kubelet confirms that it has stopped"
         )
-    if taint is None:
+    taints = [taint for taint in node.spec.taints if (taint.key, taint.effect) == _EVICTING_TAINT]
+    if not taints:
         return Row(Label.THEN, "no pod is evicted until the node gets a NoExecute taint")
-    limits = (each.toleration_seconds for each in pod.spec.tolerations if tolerates(each, taint))
-    if (seconds := next(limits, 0)) is None:
+    seconds = _seconds_until_eviction(pod, taints[0])
+    if seconds is None:
         return Row(Label.THEN, f"{pod.name} is not evicted: it tolerates this state without limit")
     return Row(
         Label.THEN, f"{pod.name} is evicted {format_age(seconds)} after the node was tainted"
     )
+
+
+def _seconds_until_eviction(pod: Pod, taint: Taint) -> int | None:
+    """Return how long the pod tolerates a NoExecute taint: 0 if not at all, None if forever."""
+    for toleration in pod.spec.tolerations:
+        if tolerates(toleration, taint):
+            return toleration.toleration_seconds  # Kubernetes uses the first one that matches
+    return 0
 
 
 class HasANode(Diagnosis):
@@ -222,11 +247,13 @@ class HasANode(Diagnosis):
         if MIRROR in evidence.pod.metadata.annotations:
             yield Row(Label.FOUND, "a static pod, which the kubelet runs without the scheduler")
         elif placement is not None and placement.node_known and not placement.drift_unknown:
+            # `NoLongerFits` is tried first, so the recheck against the node has found nothing.
             text = "it would still fit there if it were scheduled again"
             yield Row(Label.NODES, text, is_detail=fault is not None)
 
 
 _MAX_CAUSES: Final = 2
+"""The maximum number of causes that `NoLongerFits` shows as rows."""
 
 
 class NoLongerFits(Diagnosis):
@@ -243,6 +270,7 @@ class NoLongerFits(Diagnosis):
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         placement = evidence.placement
+        # `drift` has the causes for which the pod's own node would reject it now.
         if placement is None or not placement.drift or evidence.pod.pending:
             return None
         return cls(placement.node, tuple(dict.fromkeys(cause.code for cause in placement.drift)))

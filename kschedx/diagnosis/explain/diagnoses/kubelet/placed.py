@@ -1,4 +1,9 @@
-"""The base class and the shared rows of the diagnoses for Pending pods that have a node."""
+"""The base class and the shared wording of the diagnoses for Pending pods that have a node.
+
+Such a pod is scheduled, but the kubelet has not started it, as with ImagePullBackOff. A
+`StartProgress` sums up how far the kubelet has come. Its `symptom` is the message that explains the
+delay: the error of a container, or else an event about the pod's volumes or sandbox.
+"""
 
 from collections.abc import Iterable, Iterator, Set
 from typing import ClassVar, Self
@@ -21,13 +26,14 @@ class PlacedDiagnosis(Diagnosis):
 
     fixed_state = "is Pending on {node}"
     lasting_errors: ClassVar[Set[Meaning | str]] = LASTING
-    """The errors for which the pod's outlook is that it stays."""
+    """The errors that will not fix themselves, as the kubelet's reasons or as meanings."""
 
     node: str
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         placement = evidence.placement
+        # `placement.volumes` are attached to other nodes, which `VolumeElsewhere` explains.
         if placement is None or placement.progress is None or placement.volumes:
             return None
         return cls.of(placement.progress, evidence)
@@ -48,10 +54,11 @@ class PlacedDiagnosis(Diagnosis):
         symptom = progress_of(evidence).symptom
         if symptom is None or symptom.is_stale(evidence.cluster.calendar):
             return None
-        return None if self.lasting_errors.isdisjoint((symptom.reason, symptom.meaning)) else STAYS
+        is_lasting = symptom.reason in self.lasting_errors or symptom.meaning in self.lasting_errors
+        return STAYS if is_lasting else None
 
     def need(self, kind: NeedKind, name: str) -> Need:
-        """Return something that the pod needs on its node."""
+        """Return a `Need` for something that the pod's node must have, such as a CSI driver."""
         return Need(kind, name, (self.node,))
 
 
@@ -67,16 +74,22 @@ def phrase_of(reported: Reported | None) -> str:
 
 
 def failure_clause(failure: str, evidence: Evidence) -> str:
-    """Return what fails, with the deciding words of the message. Of an old error, give the age."""
+    """Return `failure`, followed by the key words of the kubelet's message, for the headline.
+
+    An example is `its image cannot be pulled ("not found")`. If the error has not recurred for a
+    long time, it may be over. The clause then gives only the error's reason and its age.
+    """
     symptom = symptom_of(evidence)
     calendar = evidence.cluster.calendar
-    alike = symptom, *events_of(evidence.snapshot, evidence.pod, symptom.reason)
-    is_old = all(each.is_stale(calendar) for each in alike)
-    if is_old and symptom.reason != "FailedAttachVolume":  # that is sent once
-        return (
-            f"its last error was {symptom.reason}, {format_roughly(symptom.age(calendar) or 0)} ago"
-        )
-    gist = symptom.gist or (symptom.reason if symptom.reason in PULL_ADVICE else "")
+    reports = (symptom, *events_of(evidence.snapshot, evidence.pod, symptom.reason))
+    is_old = all(report.is_stale(calendar) for report in reports)
+    # FailedAttachVolume may be sent only once, so its age does not show that the error is over.
+    if is_old and symptom.reason != "FailedAttachVolume":
+        age = format_roughly(symptom.age(calendar) or 0)
+        return f"its last error was {symptom.reason}, {age} ago"
+    gist = symptom.gist
+    if not gist and symptom.reason in PULL_ADVICE:
+        gist = symptom.reason  # a reason such as InvalidImageName names the fault by itself
     return f'{failure} ("{gist}")' if gist else failure
 
 
@@ -86,16 +99,21 @@ def reported_row(evidence: Evidence) -> Row:
 
 
 def time_on_node_rows(progress: StartProgress) -> Iterator[Row]:
-    """Yield how long ago the pod got its node, if that is known."""
+    """Yield a row on how long ago the pod got its node, if that is known."""
     if minutes := (progress.seconds or 0) // 60:
-        ago = f"{'' if progress.exact else 'at least '}{format_duration(minutes * 60)}"
-        yield Row(Label.FOUND, f"the pod got its node {ago} ago")
+        duration = format_duration(minutes * 60)
+        if not progress.exact:
+            duration = f"at least {duration}"
+        yield Row(Label.FOUND, f"the pod got its node {duration} ago")
     elif progress.exact and progress.seconds is not None:
         yield Row(Label.FOUND, "the pod got its node less than a minute ago")
 
 
 def symptom_of(evidence: Evidence) -> Reported:
-    """Return the error of a container, or else the event on the volumes or the sandbox."""
+    """Return the error of a container, or else the event about the volumes or the sandbox.
+
+    Call this only for a pod that has such an error or event.
+    """
     symptom = progress_of(evidence).symptom
     assert symptom is not None
     return symptom

@@ -1,4 +1,11 @@
-"""The diagnoses for a pod whose volumes, sandbox or network the kubelet cannot set up."""
+"""Diagnoses for a pod whose volumes, sandbox or network the kubelet cannot set up.
+
+Such a pod has a node and stays in ContainerCreating, with events such as FailedMount or
+FailedCreatePodSandBox. Each class has a method `of`, which returns None unless the diagnosis
+applies. kschedx looks for known phrases in an event's message, and each phrase has a `Meaning`,
+such as `NO_IP_ADDRESS`. The method `needs` yields what the pod waits for, such as a CSI driver, so
+that kschedx can check whether that component is broken.
+"""
 
 from collections.abc import Collection, Iterator
 from typing import Final, Self
@@ -30,14 +37,15 @@ from kschedx.model.ecosystem.start_failures import (
 )
 
 
-def _setback(progress: StartProgress, reasons: Collection[str]) -> Reported | None:
-    """Return the event that holds the pod up, if it has one of these reasons and lasts."""
+def _blocking_event(progress: StartProgress, reasons: Collection[str]) -> Reported | None:
+    """Return the event that holds the pod up, if it has one of these reasons; otherwise None.
+
+    A pod that has only just got its node may fail once or twice, so its events do not count yet.
+    """
     event = progress.setback
-    return (
-        None
-        if event is None or event.reason not in reasons or progress.is_starting_normally
-        else event
-    )
+    if event is None or event.reason not in reasons or progress.is_starting_normally:
+        return None
+    return event
 
 
 class VolumeNotMounted(PlacedDiagnosis):
@@ -53,7 +61,9 @@ class VolumeNotMounted(PlacedDiagnosis):
 
     @classmethod
     def of(cls, progress: StartProgress, evidence: Evidence) -> Self | None:
-        event = _setback(progress, VOLUME_EVENTS)
+        event = _blocking_event(progress, VOLUME_EVENTS)
+        # If a pod lists the same claim under two volume names (`progress.repeated`), the kubelet
+        # waits forever. Newer kubelets do that without an event.
         if event is None and (progress.is_starting_normally or not progress.repeated):
             return None
         return cls(evidence.pod.spec.node_name, event.reason if event else "", phrase_of(event))
@@ -66,12 +76,13 @@ class VolumeNotMounted(PlacedDiagnosis):
             )
         verb = "attached" if self.event == "FailedAttachVolume" else "mounted"
         names = unmounted_volumes(symptom_of(evidence))
-        which = f"its {noun_and_names('volume', names)}" if names else "one of its volumes"
-        return failure_clause(f"{which} cannot be {verb}", evidence)
+        subject = f"its {noun_and_names('volume', names)}" if names else "one of its volumes"
+        return failure_clause(f"{subject} cannot be {verb}", evidence)
 
     def origin(self, evidence: Evidence) -> Origin | None:
-        is_in_spec = progress_of(evidence).repeated
-        return Origin.of(evidence.pod, "spec.volumes") if is_in_spec else super().origin(evidence)
+        if progress_of(evidence).repeated:
+            return Origin.of(evidence.pod, "spec.volumes")
+        return super().origin(evidence)
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         pod = evidence.pod
@@ -86,26 +97,39 @@ class VolumeNotMounted(PlacedDiagnosis):
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
         if progress_of(evidence).repeated:
-            return
+            return  # the pod's spec is at fault, and not a driver
         event = symptom_of(evidence)
-        volumes = bound_volumes(evidence.pod, evidence.snapshot)
-        drivers = [volume.spec.csi.driver for _, volume in volumes if volume.spec.csi is not None]
-        drivers += [
-            volume.csi.driver for volume in evidence.pod.spec.volumes if volume.csi is not None
-        ]
-        if phrase := event.phrase(Meaning.DRIVER_NOT_REGISTERED):
-            drivers = list(phrase.names) or drivers
-        elif event.meaning in MOUNT_ADVICE.keys() - {
-            Meaning.UNREACHABLE,
-            Meaning.STALE_MOUNT,
-            None,
-        }:
-            return  # the event shows another cause
-        attaches = event.reason == "FailedAttachVolume" and phrase is None
+        drivers = _csi_drivers(evidence)
+        unregistered = event.phrase(Meaning.DRIVER_NOT_REGISTERED)
+        if unregistered:
+            drivers = list(unregistered.names) or drivers
+        elif event.meaning in MOUNT_ADVICE and event.meaning not in _MAY_BE_DRIVER_FAULTS:
+            return  # the event shows another cause, such as a wrong mount option
+
+        # The driver's controller attaches a volume, and the driver's pod on the node mounts it.
+        needs_attachment = event.reason == "FailedAttachVolume" and unregistered is None
         waited = progress_of(evidence).seconds if event.meaning is Meaning.TIMED_OUT else None
         for driver in drivers:
-            attachment = Need(NeedKind.ATTACHMENT, driver, waited=waited)
-            yield attachment if attaches else self.need(NeedKind.MOUNT, driver)
+            if needs_attachment:
+                yield Need(NeedKind.ATTACHMENT, driver, waited=waited)
+            else:
+                yield self.need(NeedKind.MOUNT, driver)
+
+
+_MAY_BE_DRIVER_FAULTS: Final = (Meaning.UNREACHABLE, Meaning.STALE_MOUNT, None)
+"""The meanings of a mount error that a broken CSI driver could cause. None is an unknown error."""
+
+
+def _csi_drivers(evidence: Evidence) -> list[str]:
+    """Return the CSI drivers of the pod's PersistentVolumes, and then of its inline volumes."""
+    drivers = []
+    for _, persistent_volume in bound_volumes(evidence.pod, evidence.snapshot):
+        if persistent_volume.spec.csi is not None:
+            drivers.append(persistent_volume.spec.csi.driver)
+    for volume in evidence.pod.spec.volumes:
+        if volume.csi is not None:
+            drivers.append(volume.csi.driver)
+    return drivers
 
 
 _FEW_PODS: Final = 28
@@ -133,16 +157,19 @@ class NoIpAddress(PlacedDiagnosis):
 
     @classmethod
     def of(cls, progress: StartProgress, evidence: Evidence) -> Self | None:
-        event = _setback(progress, SANDBOX_EVENTS)
+        event = _blocking_event(progress, SANDBOX_EVENTS)
         if event is None or event.meaning is not Meaning.NO_IP_ADDRESS:
             return None
-        name = evidence.pod.spec.node_name
+        node_name = evidence.pod.spec.node_name
         phrase = phrase_of(event)
+        node = evidence.cluster.nodes.get(node_name)
+        are_all_pods_read = evidence.snapshot.complete and evidence.snapshot.only_namespace is None
+        has_few_pods = are_all_pods_read and node is not None and len(node.pods) < _FEW_PODS
+        # Some IPAM plugins can leak the addresses of deleted pods. If each node has its own range,
+        # suspect a leak only if the node has too few pods to have used that range up.
         plugin = ADDRESS_PLUGINS.get(phrase)
-        node = evidence.cluster.nodes.get(name)
-        all_read = evidence.snapshot.complete and evidence.snapshot.only_namespace is None
-        few = all_read and node is not None and len(node.pods) < _FEW_PODS
-        return cls(name, phrase, plugin is not None and (few or not plugin.per_node))
+        may_be_stale = plugin is not None and (has_few_pods or not plugin.per_node)
+        return cls(node_name, phrase, may_be_stale)
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         if (node := evidence.cluster.nodes.get(self.node)) is not None:
@@ -171,7 +198,7 @@ class SandboxNotCreated(PlacedDiagnosis):
 
     @classmethod
     def of(cls, progress: StartProgress, evidence: Evidence) -> Self | None:
-        event = _setback(progress, SANDBOX_EVENTS)
+        event = _blocking_event(progress, SANDBOX_EVENTS)
         return cls(evidence.pod.spec.node_name, event.reason, phrase_of(event)) if event else None
 
     def reason(self, evidence: Evidence) -> str:
@@ -179,30 +206,46 @@ class SandboxNotCreated(PlacedDiagnosis):
             return failure_clause("its devices cannot be prepared on the node", evidence)
         if plugin := failed_plugin(symptom_of(evidence)):
             return failure_clause(f"the network plugin {plugin} fails", evidence)
-        is_network = self.event == "NetworkNotReady" or symptom_of(evidence).phrase(*_OF_NETWORK)
-        what = "set up its network" if is_network else "create its sandbox"
-        return failure_clause(f"the kubelet cannot {what}", evidence)
+        is_network = self.event == "NetworkNotReady" or symptom_of(evidence).phrase(
+            *_NETWORK_MEANINGS
+        )
+        task = "set up its network" if is_network else "create its sandbox"
+        return failure_clause(f"the kubelet cannot {task}", evidence)
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
+        # A pod on the host's network needs no plugin, and a plugin should not wait for itself.
+        if evidence.pod.spec.host_network or may_be_plugin(evidence):
+            return
         event = symptom_of(evidence)
-        keys = {event.reason, *(phrase.meaning for phrase in event.phrases)}
-        needs_none = evidence.pod.spec.host_network or may_be_plugin(evidence)
-        if keys.isdisjoint(RUNTIME_ADVICE) and not needs_none:
+        errors = {event.reason, *(phrase.meaning for phrase in event.phrases)}
+        # `RUNTIME_ADVICE` lists the errors that the network plugin's pod does not cause.
+        if errors.isdisjoint(RUNTIME_ADVICE):
             yield self.need(NeedKind.NETWORK, failed_plugin(event))
 
 
-_OF_NETWORK: Final = (Meaning.NETWORK_FAILED, Meaning.NETWORK_NOT_READY)
+_NETWORK_MEANINGS: Final = (Meaning.NETWORK_FAILED, Meaning.NETWORK_NOT_READY)
 
 
 def failed_plugin(event: Reported) -> str:
     """Return the name of the CNI plugin that has failed, or "" if the event names none."""
-    named = (phrase.names for phrase in event.phrases if phrase.meaning is Meaning.NETWORK_FAILED)
-    return next((names[0] for names in named if names), "")
+    for phrase in event.phrases:
+        if phrase.meaning is Meaning.NETWORK_FAILED and phrase.names:
+            return phrase.names[0]
+    return ""
 
 
 def may_be_plugin(evidence: Evidence) -> bool:
-    """Return whether the pod has the name of the CNI plugin that fails to set up its network."""
+    """Return whether the pod may itself belong to the CNI plugin that fails to set up its network.
+
+    The sign is that the pod runs once per node, as in a DaemonSet, and has the plugin's name in
+    its own name.
+    """
     pod = evidence.pod
     event = symptom_of(evidence)
-    is_agent = is_one_per_node(pod) and failed_plugin(event) and failed_plugin(event) in pod.name
-    return bool(is_agent) and event.meaning is not Meaning.NO_ATTACHMENT
+    if not is_one_per_node(pod):
+        return False
+    plugin = failed_plugin(event)
+    if not plugin or plugin not in pod.name:
+        return False
+    # A plugin that reports a missing NetworkAttachmentDefinition is working.
+    return event.meaning is not Meaning.NO_ATTACHMENT

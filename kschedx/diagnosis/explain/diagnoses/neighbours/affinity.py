@@ -1,7 +1,13 @@
-"""The diagnoses for a pod that must run next to other pods."""
+"""Diagnoses for a pod that is Pending because its pod affinity requires it to run next to others.
+
+A *partner* is a pod that the required pod affinity selects. The partner may be Pending too, may not
+exist, or may run where no node can take this pod. `evidence` holds the result of replaying the
+scheduler for the pod, in which `NoPodToBeNear` is the cause on each node that the affinity rules
+out. Each `recognize` returns None unless its diagnosis applies.
+"""
 
 from collections.abc import Iterator
-from typing import Self
+from typing import Final, Self
 
 from kschedx.base.published import Hidden
 from kschedx.base.similar import likely_intended_name
@@ -28,8 +34,8 @@ from kschedx.diagnosis.explain.rejections.funnel_rows import describe_obstacle
 from kschedx.diagnosis.explain.rejections.node_rows import named_or_counted, rows_beside_obstacle
 from kschedx.diagnosis.explain.remark import Remark, make_remark
 from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.node_kinds import has_addresses_for
-from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.ownership import workload_kind
 from kschedx.model.cluster.placement import HOSTNAME
 from kschedx.model.cluster.pod_view import PodView
@@ -50,30 +56,34 @@ class PartnerPending(Diagnosis):
     selector: str
     partners: tuple[str, ...]
     mutual: bool
-    """Whether the first of `partners` has an affinity to this pod too, so that each waits."""
+    """Whether the first of `partners` has an affinity to this pod too, so that both wait."""
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         cause = unmatched_affinity(evidence)
+        if cause is None:
+            return None
         pod = evidence.attempt.pod
         cluster = evidence.cluster
-        partners = cluster.waiting_partners(pod) if cause is not None else ()
-        if cause is None or not partners:
+        partners = cluster.waiting_partners(pod)
+        if not partners:
             return None
         partner = cluster.waiting[partners[0]]
         terms = partner.affinity.required
+        # A partner that matches its own affinity does not wait: the scheduler lets it go first.
         mutual = bool(terms) and all(
             matches(term, pod, cluster) and not matches(term, partner, cluster) for term in terms
         )
         return cls(cause.topology_key, cause.selector, partners, mutual)
 
     def workloads(self, evidence: Evidence) -> list[str]:
+        """Return the workloads of the Pending partners, such as "Deployment cache"."""
         return owners([evidence.cluster.waiting[key].pod for key in self.partners], evidence)
 
     def reason(self, evidence: Evidence) -> str:
         names = self.workloads(evidence)
-        are = inflect(len(names), "is", "are")
-        return f"it must run next to {join_few_names(names, 'or')}, which {are} Pending too"
+        verb = inflect(len(names), "is", "are")
+        return f"it must run next to {join_few_names(names, 'or')}, which {verb} Pending too"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         yield _needs_row(self.topology_key, self.selector, evidence)
@@ -83,18 +93,17 @@ class PartnerPending(Diagnosis):
             yield Row(Label.WHY, f"{partner} must run next to it in turn, so neither can be first")
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
-        found = super().outlook(evidence)
-        return (
-            waiting_outlook("such a pod has a node")
-            if found == STAYS and not self.mutual
-            else found
-        )
+        outlook = super().outlook(evidence)
+        if outlook == STAYS and not self.mutual:
+            return waiting_outlook("such a pod has a node")
+        return outlook
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
         cluster = evidence.cluster
-        rejected = evidence.causes.on_nodes(NoPodToBeNear)
-        if waiting := cluster.waiting_partners(evidence.attempt.pod) if rejected else ():
+        if not evidence.causes.on_nodes(NoPodToBeNear):
+            return
+        if waiting := cluster.waiting_partners(evidence.attempt.pod):
             yield make_remark(
                 "partner-waits",
                 f"{kschedx('why', waiting[0])} explains why that pod has no node",
@@ -127,9 +136,10 @@ class NoPartner(Diagnosis):
     def reason(self, evidence: Evidence) -> str:
         if self.term_count > 1:
             return "no running pod matches every term of its pod affinity"
-        none = "there is none" if evidence.snapshot.complete else "none was read"
-        labels = _with_labels(self.selector, evidence)
-        return f"it must run next to a pod {labels}, and {none} in {self.namespaces}"
+        # An incomplete snapshot may lack a pod that exists in the cluster.
+        absence = "there is none" if evidence.snapshot.complete else "none was read"
+        labels = _describe_own_selector(self.selector, evidence)
+        return f"it must run next to a pod {labels}, and {absence} in {self.namespaces}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         if self.term_count > 1:
@@ -141,8 +151,8 @@ class NoPartner(Diagnosis):
             yield _needs_row(self.topology_key, self.selector, evidence)
         if typo := misspelling(evidence):
             yield Row(Label.FOUND, f"a pod that matches with {typo.right} instead of {typo.wrong}")
-        elif other := in_other_namespace(evidence):
-            owner = evidence.workload_of(pods_named([other], evidence)[0])
+        elif partner_key := in_other_namespace(evidence):
+            owner = evidence.workload_of(pods_named([partner_key], evidence)[0])
             yield Row(Label.FOUND, f"{owner}, which has these labels in another namespace")
 
     def meant_values(self, evidence: Evidence) -> Iterator[MeantValue]:
@@ -151,21 +161,25 @@ class NoPartner(Diagnosis):
 
 
 def _needs_row(topology_key: str, selector: str, evidence: Evidence) -> Row:
+    """Return the row that states the pod affinity, as in "the same zone as a pod with app=db"."""
     domain = topology_noun(topology_key)
-    labels = _with_labels(selector, evidence)
+    labels = _describe_own_selector(selector, evidence)
     return Row(Label.NEEDS, f"the same {domain} as a pod {labels} (pod affinity)")
 
 
-def _with_labels(selector: str, evidence: Evidence) -> str:
+def _describe_own_selector(selector: str, evidence: Evidence) -> str:
+    """Put the selector of one of the pod's affinity terms into words, such as "with app=db"."""
     return with_labels(selector_of(selector, evidence.attempt.pod))
 
 
 def unmatched_affinity(evidence: Evidence) -> NoPodToBeNear | None:
-    """Return why the pod is rejected, if its required pod affinity matches no pod at all."""
-    left = evidence.left
-    if not left or left[0].stage.permanent or not evidence.causes.examples(NoPodToBeNear):
+    """Return the cause on a node if the pod's affinity matches no pod anywhere; otherwise None."""
+    groups = evidence.left
+    if not groups or groups[0].stage.permanent:
+        return None  # the pod fits a node, or causes such as labels and taints exclude all nodes
+    if not evidence.causes.examples(NoPodToBeNear):
         return None
-    for group in left:
+    for group in groups:
         for cause in evidence.causes.by_node[group.nodes[0]]:
             if isinstance(cause, NoPodToBeNear) and not cause.elsewhere:
                 return cause
@@ -173,45 +187,69 @@ def unmatched_affinity(evidence: Evidence) -> NoPodToBeNear | None:
 
 
 def in_other_namespace(evidence: Evidence) -> str:
-    """Return a pod that has the labels that the affinity selects, but is in the wrong namespace."""
+    """Return a pod that has the labels that the affinity selects, but is in the wrong namespace.
+
+    The result is "namespace/name", or "" if there is no such pod. Only the first term is checked.
+    """
     term = evidence.attempt.pod.affinity.required[0]
     cluster = evidence.cluster
-    pods = (pod for node in cluster.nodes.values() for pod in node.select(term.selector))
-    return next((pod.key for pod in pods if not matches(term, pod, cluster)), "")
+    for node in cluster.nodes.values():
+        for pod in node.select(term.selector):
+            if not matches(term, pod, cluster):  # the labels match, so the namespace does not
+                return pod.key
+    return ""
 
 
 def misspelling(evidence: Evidence) -> MeantValue | None:
-    """Return the correction of a label or namespace with which the affinity would find a pod."""
+    """Return the correction of a label or namespace with which the affinity would find a partner.
+
+    Return None if no single correction has that effect.
+    """
     pod = evidence.pod
     cluster = evidence.cluster
-    placed = [view.pod for node in cluster.nodes.values() for view in node.pods]
-    namespaces = {neighbour.namespace for neighbour in placed}
-    pairs = list[tuple[str, str, str]]()
-    near = pod.spec.affinity and pod.spec.affinity.pod_affinity
-    for term in near.required if near else ():
+    for noun, wrong, right in _possible_typos(pod, cluster):
+        if not wrong or not right:
+            continue
+        typo = MeantValue(f"pod affinity's {noun}", wrong, right, _AFFINITY_TERM_FIELDS)
+        corrected_pod = cluster.view(typo.apply_to_pod(pod))
+        if placed_partners(corrected_pod, cluster):
+            return typo
+    return None
+
+
+_AFFINITY_TERM_FIELDS: Final = r"podAffinity/required\w+/\d+/(labelSelector|namespaces)/.*"
+"""Matches the JSON pointers of the labels and namespaces in a required pod affinity."""
+
+
+def _possible_typos(pod: Pod, cluster: ClusterView) -> list[tuple[str, str, str]]:
+    """Compare the namespaces and labels in the pod's affinity with those of the pods on nodes.
+
+    Each result is ("namespace" or "label", the written name, the name that was probably meant).
+    One of the two names is empty if nothing similar was found.
+    """
+    pod_affinity = pod.spec.affinity.pod_affinity if pod.spec.affinity else None
+    if pod_affinity is None:
+        return []
+    placed_pods = [view.pod for node in cluster.nodes.values() for view in node.pods]
+    namespaces = {placed.namespace for placed in placed_pods}
+    typos: list[tuple[str, str, str]] = []
+    for term in pod_affinity.required:
         for name in term.namespaces:
-            pairs.append(("namespace", name, likely_intended_name(name, namespaces - {name})))
-        there = [
-            neighbour
-            for neighbour in placed
-            if neighbour.namespace in (term.namespaces or [pod.namespace])
-        ]
-        for unmet in unmet_labels(term.label_selector, {}):
-            if meant := correction_of(unmet, there):
-                wrong = (
-                    likely_intended_name(meant.value, unmet.values) if meant.value else unmet.key
-                )
-                pairs.append(("label", wrong, meant.value or meant.key))
-    place = r"podAffinity/required\w+/\d+/(labelSelector|namespaces)/.*"
-    typos = (
-        MeantValue(f"pod affinity's {noun}", wrong, right, place)
-        for noun, wrong, right in pairs
-        if wrong and right
-    )
-    finding = (
-        typo for typo in typos if placed_partners(cluster.view(typo.apply_to_pod(pod)), cluster)
-    )
-    return next(finding, None)
+            typos.append(("namespace", name, likely_intended_name(name, namespaces - {name})))
+
+        term_namespaces = term.namespaces or [pod.namespace]
+        pods_in_scope = [placed for placed in placed_pods if placed.namespace in term_namespaces]
+        # Against no labels at all, every requirement that asks for a label is unmet.
+        for requirement in unmet_labels(term.label_selector, {}):
+            correction = correction_of(requirement, pods_in_scope)
+            if correction is None:
+                continue
+            if correction.value:
+                wrong_value = likely_intended_name(correction.value, requirement.values)
+                typos.append(("label", wrong_value, correction.value))
+            else:
+                typos.append(("label", requirement.key, correction.key))
+    return typos
 
 
 class PartnerMisplaced(Diagnosis):
@@ -234,51 +272,61 @@ class PartnerMisplaced(Diagnosis):
     remedy: tuple[str, ...] = ()
     """Advice for a pod affinity that a known product, such as Tekton, added; otherwise empty."""
     lacks_addresses: Hidden[str] = ""
-    """An allowed node that only lacks a pod slot, and whose IP addresses set that limit."""
+    """A node that is only at its pod limit, and has no IP addresses for a higher one; or empty."""
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        alone = alone_on(NoPodToBeNear, evidence)
-        causes = alone or on_all_available(NoPodToBeNear, evidence)
+        rejected_only_by_affinity = alone_on(NoPodToBeNear, evidence)
+        causes = rejected_only_by_affinity or on_all_available(NoPodToBeNear, evidence)
         cause = next(iter(causes.values()), None)
+        if cause is None:
+            return None
         cluster = evidence.cluster
-        partners = placed_partners(evidence.attempt.pod, cluster) if cause is not None else []
-        if cause is None or not partners:
+        partners = placed_partners(evidence.attempt.pod, cluster)
+        if not partners:
             return None
+
         key = cause.topology_key
-        hosts = (cluster.nodes[pod.pod.spec.node_name] for pod in partners)
-        domains = {node.labels[key] for node in hosts if key in node.labels}
-        nodes = tuple(n.name for n in cluster.nodes.values() if n.labels.get(key) in domains)
-        if not nodes:
+        partner_nodes = (cluster.nodes[partner.pod.spec.node_name] for partner in partners)
+        domains = {node.labels[key] for node in partner_nodes if key in node.labels}
+        allowed_nodes = tuple(
+            node.name for node in cluster.nodes.values() if node.labels.get(key) in domains
+        )
+        if not allowed_nodes:
             return None
-        advice = known_advice(partners[0])
-        remedy = tuple(map(as_sentence, advice))
-        keys = tuple(pod.key for pod in partners)
-        full = _without_slot(evidence)
-        limited = next((n.name for n in full if not has_addresses_for(len(n.pods) + 1, n)), "")
-        return cls(key, cause.selector, keys, nodes, tuple(alone), remedy, limited)
+        return cls(
+            topology_key=key,
+            selector=cause.selector,
+            partners=tuple(partner.key for partner in partners),
+            nodes=allowed_nodes,
+            otherwise=tuple(rejected_only_by_affinity),
+            remedy=tuple(map(as_sentence, known_advice(partners[0]))),
+            lacks_addresses=_node_without_addresses(evidence),
+        )
 
     def reason(self, evidence: Evidence) -> str:
-        why = describe_obstacle(groups_of(self.nodes, evidence), evidence)
+        obstacle = describe_obstacle(groups_of(self.nodes, evidence), evidence)
         if self.topology_key == HOSTNAME:
             return (
                 f"its pod affinity ties it to {join_few_names(self.nodes, 'or')}, "
-                f"which {why or 'cannot take it'}"
+                f"which {obstacle or 'cannot take it'}"
             )
         labels = (evidence.cluster.nodes[node].labels[self.topology_key] for node in self.nodes)
         domains = f"{topology_noun(self.topology_key)} {join_few_names(sorted(set(labels)), 'or')}"
-        if why:
+        if obstacle:
             nodes = inflect(len(self.nodes), "only node", "nodes")
-            return f"its pod affinity ties it to {domains}, whose {nodes} {why}"
+            return f"its pod affinity ties it to {domains}, whose {nodes} {obstacle}"
         return f"its pod affinity ties it to {domains}, where no node can take it"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         yield _needs_row(self.topology_key, self.selector, evidence)
-        pod, *others = pods = pods_named(self.partners, evidence)
-        if others or not workload_kind(pod.metadata.controller).has_ordinals:
-            yield from workload_rows(pods, evidence, self.topology_key)
-        else:  # its name has no hash, and says which replica it is
-            yield Row(Label.FOUND, f"pod {evidence.name(pod.key)} on {pod.spec.node_name}")
+        partners = pods_named(self.partners, evidence)
+        first = partners[0]
+        if len(partners) == 1 and workload_kind(first.metadata.controller).has_ordinals:
+            # A name such as db-0 has no hash and says which replica it is, so it is worth showing.
+            yield Row(Label.FOUND, f"pod {evidence.name(first.key)} on {first.spec.node_name}")
+        else:
+            yield from workload_rows(partners, evidence, self.topology_key)
         yield from rows_beside_obstacle(self.nodes, evidence)
         if self.otherwise:
             nodes = named_or_counted(self.otherwise, evidence)
@@ -286,47 +334,61 @@ class PartnerMisplaced(Diagnosis):
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
-        """Yield a remark if the pod's affinity selects its own replicas, and one has a node."""
+        """Yield a remark if the pod's affinity selects its own replicas, and one has a node.
+
+        The scheduler lets the first such pod go anywhere. All later ones have to follow it.
+        """
         pod = evidence.attempt.pod
         cluster = evidence.cluster
         if not evidence.causes.on_nodes(NoPodToBeNear):
             return
-        itself = all(matches(term, pod, cluster) for term in pod.affinity.required)
-        if others := placed_partners(pod, cluster) if itself else []:
-            names = [
-                f"{other.key} on {other.pod.spec.node_name}"
-                f"{' (being deleted)' if other.terminating else ''}"
-                for other in others
-            ]
-            yield make_remark(
-                "not-the-first-of-its-kind",
-                (
-                    "the pod matches its own affinity rule, "
-                    f"but must now run next to {join_names(names)}"
-                ),
-                *(other.pod for other in others),
-                pod_count=len(others),
-                terminating_count=sum(other.terminating for other in others),
-            )
+        if not all(matches(term, pod, cluster) for term in pod.affinity.required):
+            return
+        partners = placed_partners(pod, cluster)
+        if not partners:
+            return
+        names = []
+        for partner in partners:
+            suffix = " (being deleted)" if partner.terminating else ""
+            names.append(f"{partner.key} on {partner.pod.spec.node_name}{suffix}")
+        yield make_remark(
+            "not-the-first-of-its-kind",
+            f"the pod matches its own affinity rule, but must now run next to {join_names(names)}",
+            *(partner.pod for partner in partners),
+            pod_count=len(partners),
+            terminating_count=sum(partner.terminating for partner in partners),
+        )
 
 
-def _without_slot(evidence: Evidence) -> list[NodeView]:
-    """Return the nodes that lack nothing but a free pod slot."""
-    return [evidence.cluster.nodes[name] for name in alone_on(TooManyPods, evidence)]
+def _node_without_addresses(evidence: Evidence) -> str:
+    """Return a node whose only obstacle is its pod limit, and that has no IP address to spare.
+
+    Raising maxPods would not help on such a node. Return "" if there is none.
+    """
+    for name in alone_on(TooManyPods, evidence):
+        node = evidence.cluster.nodes[name]
+        if not has_addresses_for(len(node.pods) + 1, node):
+            return node.name
+    return ""
 
 
 def known_advice(partner: PodView) -> tuple[str, ...]:
-    """Return an action, a cause and a note, if a known product has made the partner."""
+    """Return (action, cause, note) if a known product, such as Tekton, made the partner; or ()."""
     labels = partner.labels.items()
     return next((advice for label, advice in PARTNER_REMEDIES.items() if label in labels), ())
 
 
 def placed_partners(pod: PodView, cluster: ClusterView) -> list[PodView]:
-    """Return the pods on nodes that match all required affinity terms of the pod."""
+    """Return the pods on nodes that match all required affinity terms of the pod.
+
+    The list is empty for a pod without a required pod affinity.
+    """
     terms = pod.affinity.required
-    return [
-        other
-        for node in (cluster.nodes.values() if terms else ())
-        for other in node.select(terms[0].selector)
-        if all(matches(term, other, cluster) for term in terms)
-    ]
+    if not terms:
+        return []
+    partners = []
+    for node in cluster.nodes.values():
+        for candidate in node.select(terms[0].selector):
+            if all(matches(term, candidate, cluster) for term in terms):
+                partners.append(candidate)
+    return partners

@@ -1,4 +1,13 @@
-"""The diagnoses for a pod that anti-affinity or a host port keeps away from other pods."""
+"""Diagnoses for a pod that anti-affinity or a host port keeps away from other pods.
+
+A typical case is a Deployment with four replicas, three nodes, and an anti-affinity that allows one
+replica per node. `evidence` holds the result of replaying the scheduler for the pod, with a cause
+for each node: `PodToBeApartFrom` for the pod's own anti-affinity, `RepelledByPod` for that of a
+running pod, or `HostPortTaken`. A *sibling* is a pod of the same workload.
+
+Each `recognize` returns None unless its diagnosis applies. `reason` is the clause for the headline,
+and `shared_reason` is a more general one, by which the list of all Pending pods groups its pods.
+"""
 
 from collections.abc import Iterator
 from typing import Self
@@ -55,18 +64,19 @@ class MoreReplicasThanDomains(Diagnosis):
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         causes = on_all_available(PodToBeApartFrom, evidence).values()
-        keys = {cause.topology_key for cause in causes}
+        topology_keys = {cause.topology_key for cause in causes}
         pods = pods_named((cause.pod for cause in causes), evidence)
-        if len(keys) != 1 or not all(is_sibling(pod, evidence) for pod in pods):
+        if len(topology_keys) != 1 or not all(is_sibling(pod, evidence) for pod in pods):
             return None
-        if any(_avoids_revision(text, evidence) for text in {cause.selector for cause in causes}):
-            return None  # that term avoids another revision, and allows many replicas per node
-        return cls(keys.pop(), tuple(pod.key for pod in pods))
+        selectors = {cause.selector for cause in causes}
+        if any(_avoids_stable_revision(selector, evidence) for selector in selectors):
+            return None  # such a term avoids another revision, and allows many replicas per node
+        return cls(topology_keys.pop(), tuple(pod.key for pod in pods))
 
     def reason(self, evidence: Evidence) -> str:
-        word = topology_noun(self.topology_key)
-        taken = every(evidence, self.topology_key)
-        return f"its anti-affinity allows one replica per {word}, and {taken} has one"
+        domain = topology_noun(self.topology_key)
+        every_domain = every(evidence, self.topology_key)
+        return f"its anti-affinity allows one replica per {domain}, and {every_domain} has one"
 
     def shared_reason(self, evidence: Evidence) -> str:
         return (
@@ -74,25 +84,32 @@ class MoreReplicasThanDomains(Diagnosis):
         )
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        word = topology_noun(self.topology_key)
+        noun = topology_noun(self.topology_key)
         owner = evidence.template_owner
         pods = pods_named(self.pods, evidence)
         if owner is None or owner.one_per_node or owner.replicas <= len(pods):
-            yield Row(Label.NEEDS, f"a {word} without another of its pods (anti-affinity)")
+            # The number of replicas is unknown or does not explain the shortage, so do not cite it.
+            yield Row(Label.NEEDS, f"a {noun} without another of its pods (anti-affinity)")
             yield from workload_rows(pods, evidence, self.topology_key)
             return
         nodes = evidence.cluster.nodes
-        names = sorted(nodes[node_of(pod)].labels.get(self.topology_key, "") for pod in pods)
-        yield Row(Label.NEEDS, f"{owner.replicas} {word}s for its {owner.replicas} replicas")
-        which = "that it can use" if names[MAX_NAMES_LISTED:] else f"({join_names(names)})"
-        yield Row(Label.FOUND, f"{format_count(len(pods), word)} {which}")
+        domains = sorted(nodes[node_of(pod)].labels.get(self.topology_key, "") for pod in pods)
+        yield Row(Label.NEEDS, f"{owner.replicas} {noun}s for its {owner.replicas} replicas")
+        if len(domains) > MAX_NAMES_LISTED:
+            yield Row(Label.FOUND, f"{format_count(len(pods), noun)} that it can use")
+        else:
+            yield Row(Label.FOUND, f"{format_count(len(pods), noun)} ({join_names(domains)})")
 
 
-def _avoids_revision(text: str, evidence: Evidence) -> bool:
-    """Return whether the selector is the one that an Argo Rollout adds against its stable pods."""
-    selector = selector_of(text, evidence.attempt.pod)
-    keys = [*sorted(dict(selector.exact)), *(rule.key for rule in selector.requirements or ())]
-    return keys[:1] == [ROLLOUT_HASH_LABEL]
+def _avoids_stable_revision(selector_text: str, evidence: Evidence) -> bool:
+    """Return whether a selector is the one that an Argo Rollout adds against its stable pods.
+
+    That selector is recognized by its first key, which is the label with the revision's hash.
+    """
+    selector = selector_of(selector_text, evidence.attempt.pod)
+    keys = sorted(dict(selector.exact))
+    keys += [requirement.key for requirement in selector.requirements or ()]
+    return bool(keys) and keys[0] == ROLLOUT_HASH_LABEL
 
 
 class KeptApart(Diagnosis):
@@ -115,53 +132,64 @@ class KeptApart(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        causes = list(on_all_available(PodToBeApartFrom, evidence, RepelledByPod).values())
+        causes = list(on_all_available(PodToBeApartFrom, evidence, also=RepelledByPod).values())
         if not causes:
             return None
         pods = pods_named((cause.pod for cause in causes), evidence)
-        others = owners([pod for pod in pods if not is_sibling(pod, evidence)], evidence)
-        view = evidence.attempt.pod
+        other_workloads = owners([pod for pod in pods if not is_sibling(pod, evidence)], evidence)
+        pending_pod = evidence.attempt.pod
         first = causes[0]
-        itself = any(
-            str(term.selector) == first.selector and matches(term, view, evidence.cluster)
-            for term in view.affinity.required_anti
+        matches_itself = any(
+            str(term.selector) == first.selector and matches(term, pending_pod, evidence.cluster)
+            for term in pending_pod.affinity.required_anti
         )
-        keys = tuple(pod.key for pod in pods)
-        return cls(first.topology_key, first.selector, keys, tuple(others), itself)
+        pod_keys = tuple(pod.key for pod in pods)
+        return cls(
+            first.topology_key, first.selector, pod_keys, tuple(other_workloads), matches_itself
+        )
 
     def too_wide(self, evidence: Evidence) -> bool:
-        """Return whether the selector matches one other workload besides the pod's own replicas."""
-        owned = evidence.pod.metadata.controller is not None
-        pods = pods_named(self.pods, evidence)
-        others = [pod for pod in pods if not (is_sibling(pod, evidence) or is_bare(pod, evidence))]
-        return self.matches_itself and owned and len(owners(others, evidence)) == 1
+        """Return whether the selector matches one other workload besides the pod's own replicas.
 
-    def _avoided(self, evidence: Evidence) -> str:
+        The selector was then probably meant for the pod's own replicas only.
+        """
+        has_controller = evidence.pod.metadata.controller is not None
+        pods = pods_named(self.pods, evidence)
+        foreign_pods = [
+            pod for pod in pods if not (is_sibling(pod, evidence) or is_bare(pod, evidence))
+        ]
+        return self.matches_itself and has_controller and len(owners(foreign_pods, evidence)) == 1
+
+    def _describe_avoided_pods(self, evidence: Evidence) -> str:
         return avoided(selector_of(self.selector, evidence.attempt.pod))
 
-    def _rules(self, evidence: Evidence) -> list[tuple[str, str]]:
+    def _rejecting_terms(self, evidence: Evidence) -> list[tuple[str, str]]:
         """Return the topology key and the selector of each term that rejects a node."""
         causes = evidence.funnel.causes(PodToBeApartFrom).values()
         return list(dict.fromkeys((cause.topology_key, cause.selector) for cause in causes))
 
     def reason(self, evidence: Evidence) -> str:
-        nodes = every(evidence)
+        every_node = every(evidence)
         if evidence.funnel.causes(RepelledByPod, evidence.funnel.left):
-            return f"its own anti-affinity or that of other pods excludes {nodes}"
-        if _avoids_revision(self.selector, evidence):
-            return f"its antiAffinity avoids the stable pods, and {nodes} has one"
+            return f"its own anti-affinity or that of other pods excludes {every_node}"
+        if _avoids_stable_revision(self.selector, evidence):
+            return f"its antiAffinity avoids the stable pods, and {every_node} has one"
         if self.too_wide(evidence):
-            return f"its anti-affinity also matches {self.workloads[0]}, and so excludes {nodes}"
-        if self._rules(evidence)[1:]:
-            return f"its anti-affinity rules together exclude {nodes}"
-        domains = every(evidence, self.topology_key)
-        return f"its anti-affinity to {self._avoided(evidence)} excludes {domains}"
+            return (
+                f"its anti-affinity also matches {self.workloads[0]}, and so excludes {every_node}"
+            )
+        if len(self._rejecting_terms(evidence)) > 1:
+            return f"its anti-affinity rules together exclude {every_node}"
+        every_domain = every(evidence, self.topology_key)
+        return (
+            f"its anti-affinity to {self._describe_avoided_pods(evidence)} excludes {every_domain}"
+        )
 
     def shared_reason(self, evidence: Evidence) -> str:
-        return f"its anti-affinity to {self._avoided(evidence)} leaves it no node"
+        return f"its anti-affinity to {self._describe_avoided_pods(evidence)} leaves it no node"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        for key, selector in self._rules(evidence):
+        for key, selector in self._rejecting_terms(evidence):
             labels = with_labels(selector_of(selector, evidence.attempt.pod))
             yield Row(
                 Label.NEEDS, f"a {topology_noun(key)} that has no pod {labels} (anti-affinity)"
@@ -193,24 +221,28 @@ class Repelled(Diagnosis):
         return cls(causes[0].topology_key, causes[0].selector, pods)
 
     def _selector(self, evidence: Evidence) -> Selector:
+        """Return the label selector of the running pod's anti-affinity term."""
         return selector_of(self.selector, evidence.cluster.find(self.pods[0]))
 
     def reason(self, evidence: Evidence) -> str:
         pods = pods_named(self.pods, evidence)
-        names = owners(pods, evidence)
-        whose = names[0] if len(names) == 1 else "running pods"
+        workloads = owners(pods, evidence)
         if all(is_sibling(pod, evidence) for pod in pods):
-            whose = "running replicas"
-        return f"the anti-affinity of {whose} keeps it off {every(evidence)}"
+            rule_owner = "running replicas"
+        elif len(workloads) == 1:
+            rule_owner = workloads[0]
+        else:
+            rule_owner = "running pods"
+        return f"the anti-affinity of {rule_owner} keeps it off {every(evidence)}"
 
     def shared_reason(self, evidence: Evidence) -> str:
         return f"running pods have an anti-affinity to {avoided(self._selector(evidence))}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         pods = pods_named(self.pods, evidence)
-        word = topology_noun(self.topology_key)
+        domain = topology_noun(self.topology_key)
         labels = with_labels(self._selector(evidence))
-        yield Row(Label.NEEDS, f"a {word} where no pod has an anti-affinity to pods {labels}")
+        yield Row(Label.NEEDS, f"a {domain} where no pod has an anti-affinity to pods {labels}")
         yield from workload_rows(pods, evidence, self.topology_key)
         if all(is_sibling(pod, evidence) for pod in pods):
             yield Row(
@@ -222,30 +254,36 @@ class Repelled(Diagnosis):
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
         for _, cause in evidence.causes.on_nodes(RepelledByPod):
-            yield from _other_namespace(evidence.attempt.pod, cause, evidence.cluster)
+            yield from _remark_on_other_namespace(evidence.attempt.pod, cause, evidence.cluster)
 
 
-def _other_namespace(pod: PodView, cause: RepelledByPod, cluster: ClusterView) -> Iterator[Remark]:
-    """Yield a remark if the anti-affinity of a pod in another namespace blocks this pod."""
-    other = None if cause.pod.startswith(f"{pod.namespace}/") else cluster.find(cause.pod)
-    if other is None:
+def _remark_on_other_namespace(
+    pod: PodView, cause: RepelledByPod, cluster: ClusterView
+) -> Iterator[Remark]:
+    """Yield a remark if the anti-affinity of a pod in another namespace blocks `pod`."""
+    if cause.pod.startswith(f"{pod.namespace}/"):
         return
-    for term in other.affinity.required_anti:
-        if term.topology_key == cause.topology_key and matches(term, pod, cluster):
-            selector = str(term.namespace_selector)
+    running_pod = cluster.find(cause.pod)
+    if running_pod is None:
+        return
+    for term in running_pod.affinity.required_anti:
+        if term.topology_key != cause.topology_key or not matches(term, pod, cluster):
+            continue
+        selector = str(term.namespace_selector)
+        if pod.namespace in term.namespaces:
+            scope = f"namespace {pod.namespace}"
+        elif term.namespace_selector.empty:
+            scope = "all namespaces (namespaceSelector {})"
+        else:
             scope = f"namespaces that match {selector}"
-            if pod.namespace in term.namespaces:
-                scope = f"namespace {pod.namespace}"
-            elif term.namespace_selector.empty:
-                scope = "all namespaces (namespaceSelector {})"
-            yield make_remark(
-                "repels-across-namespaces",
-                f"{cause.pod} is in another namespace, but its anti-affinity applies to {scope}",
-                other.pod,
-                namespaces=sorted(term.namespaces),
-                namespace_selector=selector,
-            )
-            return
+        yield make_remark(
+            "repels-across-namespaces",
+            f"{cause.pod} is in another namespace, but its anti-affinity applies to {scope}",
+            running_pod.pod,
+            namespaces=sorted(term.namespaces),
+            namespace_selector=selector,
+        )
+        return
 
 
 class HostPortInUse(Diagnosis):
@@ -273,46 +311,61 @@ class HostPortInUse(Diagnosis):
             return None
         pods = pods_named((cause.holder for cause in causes), evidence)
         return cls(
-            tuple(sorted({cause.port for cause in causes})),
-            tuple(pod.key for pod in pods),
-            tuple(owners(pods, evidence)),
-            all(is_sibling(pod, evidence) for pod in pods),
+            ports=tuple(sorted({cause.port for cause in causes})),
+            holders=tuple(pod.key for pod in pods),
+            workloads=tuple(owners(pods, evidence)),
+            own_replicas=all(is_sibling(pod, evidence) for pod in pods),
         )
 
     @property
-    def _port(self) -> str:
+    def _port_phrase(self) -> str:
         return f"host port {join_few_names([str(port) for port in self.ports], 'or')}"
 
     def service(self, evidence: Evidence) -> str:
-        """Return the Service for which k3s generated all pods that hold the port; empty if none."""
+        """Return the Service for which k3s generated all pods that hold the port; empty if none.
+
+        k3s implements a LoadBalancer Service with pods that use the Service's ports as host ports.
+        """
         services = set(map(service_of, pods_named(self.holders, evidence)))
         return services.pop() if len(services) == 1 else ""
 
-    def _holder(self, evidence: Evidence) -> str:
+    def _holder_name(self, evidence: Evidence) -> str:
+        """Return the name of the Service, or else of the first workload, that holds the port."""
         service = self.service(evidence)
         return f"Service {evidence.name(service)}" if service else self.workloads[0]
 
     def reason(self, evidence: Evidence) -> str:
-        who = f"{self._holder(evidence)} holds" if len(self.workloads) == 1 else "other pods hold"
         if self.own_replicas:
-            who = inflect(len(self.holders), "another replica holds", "other replicas hold")
+            subject_and_verb = inflect(
+                len(self.holders), "another replica holds", "other replicas hold"
+            )
+        elif len(self.workloads) == 1:
+            subject_and_verb = f"{self._holder_name(evidence)} holds"
+        else:
+            subject_and_verb = "other pods hold"
         nodes = list(evidence.funnel.causes(HostPortTaken))
-        where = nodes[0] if is_one_per_node(evidence.pod) else every(evidence)
-        return f"{who} its {self._port} on {where}"
+        # A pod of a DaemonSet can use only one node, so name that node.
+        place = nodes[0] if is_one_per_node(evidence.pod) else every(evidence)
+        return f"{subject_and_verb} its {self._port_phrase} on {place}"
 
     def shared_reason(self, evidence: Evidence) -> str:
-        who = self._holder(evidence) if len(self.workloads) == 1 else "other pods"
-        is_one_pod = (
-            len(self.workloads) == 1
-            and not self.service(evidence)
-            and all(is_bare(pod, evidence) for pod in pods_named(self.holders, evidence))
-        )
-        if is_one_per_node(evidence.pod) and is_one_pod:
-            who = "another pod"  # static pods have another name on each node
-        return (
-            f"it needs {self._port}, "
-            f"which is held by {'its own replicas' if self.own_replicas else who}"
-        )
+        if self.own_replicas:
+            holder = "its own replicas"
+        elif len(self.workloads) != 1:
+            holder = "other pods"
+        elif is_one_per_node(evidence.pod) and self._is_held_by_bare_pod(evidence):
+            # A static pod has another name on each node. With that name in the text, the pods of
+            # a DaemonSet would not share a row.
+            holder = "another pod"
+        else:
+            holder = self._holder_name(evidence)
+        return f"it needs {self._port_phrase}, which is held by {holder}"
+
+    def _is_held_by_bare_pod(self, evidence: Evidence) -> bool:
+        """Return whether the pods that hold the port belong to no workload and to no Service."""
+        if self.service(evidence):
+            return False
+        return all(is_bare(pod, evidence) for pod in pods_named(self.holders, evidence))
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         causes = evidence.funnel.causes(HostPortTaken).values()
@@ -321,12 +374,12 @@ class HostPortInUse(Diagnosis):
         pods = pods_named(self.holders, evidence)
         if self.service(evidence):
             where = location(map(node_of, pods), evidence)
-            text = f"the pods that k3s generates for {self._holder(evidence)}, {where}"
+            text = f"the pods that k3s generates for {self._holder_name(evidence)}, {where}"
             yield Row(Label.FOUND, text)
         else:
-            # For a DaemonSet's pod, the verdict has named the holder and the node.
-            is_said = is_one_per_node(evidence.pod) and len(pods) == 1
-            rows = workload_rows(pods, evidence)
-            yield from (row.as_detail() if is_said else row for row in rows)
+            # For a DaemonSet's pod, the headline has named the holder and the node.
+            repeats_headline = is_one_per_node(evidence.pod) and len(pods) == 1
+            for row in workload_rows(pods, evidence):
+                yield row.as_detail() if repeats_headline else row
         if self.own_replicas:
             yield Row(Label.WHY, "each replica needs that port, so a node can run only one")

@@ -1,4 +1,13 @@
-"""Helpers for the diagnoses about pod affinity, anti-affinity, topology spread and host ports."""
+"""Helpers for the diagnoses about pod affinity, anti-affinity, topology spread and host ports.
+
+They find out whether such a rule is what keeps a pod Pending, look up the other pods involved, and
+word phrases such as "every node that it may use" or "in zones a and b".
+
+`evidence` holds the result of replaying the scheduler for one Pending pod. Each node rejects the
+pod for one or more *causes*. `evidence.funnel` groups the nodes by their main cause, and its `left`
+has the nodes that the pod may use, because nothing permanent, such as a label or a taint, rules
+them out.
+"""
 
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, TypeVar
@@ -23,6 +32,8 @@ from kschedx.replay.engine.causes.cause import Cause
 
 C = TypeVar("C", bound=Cause)
 _MAX_WORKLOAD_ROWS: Final = 3
+_MAX_NAMED_NODES: Final = 2
+"""With more nodes, a phrase for all of the pod's nodes gives their number and not their names."""
 
 
 def on_all_available(
@@ -36,25 +47,32 @@ def on_all_available(
     It is also empty if the pod would fit a cordoned or unhealthy node. That node's state is then
     the better explanation.
     """
-    groups = [group for group in evidence.left if group.stage is not FunnelStage.STATE]
-    if not groups or not all(isinstance(g.cause, (kind, also or kind)) for g in groups):
+    available = [group for group in evidence.left if group.stage is not FunnelStage.STATE]
+    accepted_kinds = (kind, also or kind)
+    if not available or not all(isinstance(group.cause, accepted_kinds) for group in available):
         return {}
-    return {} if unavailable_nodes(evidence) else evidence.funnel.causes(kind, groups)
+    if unavailable_nodes(evidence):
+        return {}
+    return evidence.funnel.causes(kind, available)
 
 
 def every(evidence: Evidence, topology_key: str = HOSTNAME) -> str:
-    """Return a phrase for all the nodes or zones that the pod may use."""
+    """Return a phrase for all the nodes or zones that the pod may use.
+
+    Examples are "every node", "the only available node" and "every zone that it may use".
+    """
     funnel = evidence.funnel
-    word = topology_noun(topology_key)
+    noun = topology_noun(topology_key)
     unavailable = [group for group in funnel.left if group.stage is FunnelStage.STATE]
     nodes = [node for group in funnel.left if group not in unavailable for node in group.nodes]
     domains = {evidence.cluster.nodes[node].labels.get(topology_key, node) for node in nodes}
-    which = inflect(len(domains), "the only", "every")
+    quantifier = inflect(len(domains), "the only", "every")
     if unavailable or funnel.unavailable:
-        word = f"available {word}"
+        noun = f"available {noun}"
     if topology_key == HOSTNAME:
-        return f"{which} {word}{evidence.node_scope_text}"
-    return f"{which} {word}{' that it may use' if funnel.excluded else ''}"
+        return f"{quantifier} {noun}{evidence.node_scope_text}"
+    restriction = " that it may use" if funnel.excluded else ""
+    return f"{quantifier} {noun}{restriction}"
 
 
 def topology_noun(topology_key: str) -> str:
@@ -64,14 +82,19 @@ def topology_noun(topology_key: str) -> str:
 
 
 def alone_on(kind: type[C], evidence: Evidence) -> dict[str, C]:
-    """Return the nodes whose only causes are of type `kind`, each with its cause."""
+    """Return the nodes whose only causes are of type `kind`, each with its cause.
+
+    The pod would fit these nodes without that one rule. The result is empty if it fits any node.
+    """
     if evidence.attempt.winners:
         return {}
-    groups = evidence.attempt.grouped.alike
-    only = (g.causes for g in groups if all(isinstance(c, kind) for c in g.example.causes))
-    nodes = set[str]().union(*only)
-    found = evidence.funnel.causes(kind) if nodes else {}
-    return {node: cause for node, cause in found.items() if node in nodes}
+    nodes: set[str] = set()
+    for group in evidence.attempt.grouped.alike:
+        if all(isinstance(cause, kind) for cause in group.example.causes):
+            nodes.update(group.causes)  # a mapping whose keys are the names of the group's nodes
+    if not nodes:
+        return {}
+    return {node: cause for node, cause in evidence.funnel.causes(kind).items() if node in nodes}
 
 
 def groups_of(nodes: Iterable[str], evidence: Evidence) -> list[RejectionGroup]:
@@ -86,7 +109,7 @@ def pods_named(keys: Iterable[str], evidence: Evidence) -> list[Pod]:
 
 
 def is_sibling(other: Pod, evidence: Evidence) -> bool:
-    """Return whether a pod has the same top controller as the pod to explain."""
+    """Return whether `other` and the Pending pod share a top controller, such as a Deployment."""
     pod = evidence.pod
     snapshot = evidence.snapshot
     ours = top_controller_of(pod, snapshot)
@@ -107,14 +130,19 @@ def owners(pods: Sequence[Pod], evidence: Evidence) -> list[str]:
 
 
 def location(nodes: Iterable[str], evidence: Evidence, topology_key: str = HOSTNAME) -> str:
-    """Return words such as "on n1 and n2", "on each of the 6 nodes" or "in zones a and b"."""
+    """Say where these nodes are: "on n1 and n2", "on each of the 6 nodes" or "in zones a and b"."""
     names = sorted(set(nodes))
     funnel = evidence.funnel
     if topology_key != HOSTNAME:
-        views = filter(None, map(evidence.cluster.nodes.get, names))
-        if domains := sorted({v.labels[topology_key] for v in views if topology_key in v.labels}):
-            return f"in {noun_and_names(topology_noun(topology_key), domains)}"
-    if names[2:] and {*funnel.remaining_nodes, *funnel.unavailable} == set(names):
+        domains = set()
+        for name in names:
+            node = evidence.cluster.nodes.get(name)
+            if node is not None and topology_key in node.labels:
+                domains.add(node.labels[topology_key])
+        if domains:
+            return f"in {noun_and_names(topology_noun(topology_key), sorted(domains))}"
+    is_many = len(names) > _MAX_NAMED_NODES
+    if is_many and set(names) == {*funnel.remaining_nodes, *funnel.unavailable}:
         return f"on each of the {len(names)} nodes{evidence.node_scope_text}"
     return f"on {named_or_counted(names, evidence)}"
 
@@ -122,14 +150,18 @@ def location(nodes: Iterable[str], evidence: Evidence, topology_key: str = HOSTN
 def workload_rows(
     pods: Sequence[Pod], evidence: Evidence, topology_key: str = HOSTNAME
 ) -> Iterator[Row]:
-    """Yield a Found row for each workload of these pods, with its nodes or zones."""
-    nodes: dict[str, list[str]] = {}
+    """Yield a Found row for each workload of these pods, such as "Deployment web on n1 and n2".
+
+    The workloads with the most pods come first. Those beyond `_MAX_WORKLOAD_ROWS` are only counted.
+    """
+    nodes_by_workload: dict[str, list[str]] = {}
     for pod in pods:
-        nodes.setdefault(evidence.workload_of(pod), []).append(node_of(pod))
-    ranked = sorted(nodes, key=lambda name: -len(nodes[name]))
-    for name in ranked[:_MAX_WORKLOAD_ROWS]:
-        yield Row(Label.FOUND, f"{name} {location(nodes[name], evidence, topology_key)}")
-    if rest := ranked[_MAX_WORKLOAD_ROWS:]:
+        nodes_by_workload.setdefault(evidence.workload_of(pod), []).append(node_of(pod))
+    workloads = sorted(nodes_by_workload, key=lambda workload: -len(nodes_by_workload[workload]))
+    for workload in workloads[:_MAX_WORKLOAD_ROWS]:
+        place = location(nodes_by_workload[workload], evidence, topology_key)
+        yield Row(Label.FOUND, f"{workload} {place}")
+    if rest := workloads[_MAX_WORKLOAD_ROWS:]:
         yield Row(Label.FOUND, f"pods of {format_count(len(rest), 'more workload')}")
 
 
@@ -144,41 +176,56 @@ def matches(term: AffinityTerm, pod: PodView, cluster: ClusterView) -> bool:
 
 
 def selector_of(text: str, pod: PodView | None) -> Selector:
-    """Return the selector of the pod's required term that a cause shows as `text`."""
+    """Find the selector that prints as `text` among the pod's required (anti-)affinity terms.
+
+    A cause keeps only the text of its selector. If the pod is None or has no such term, return the
+    selector that matches nothing.
+    """
     terms = (*pod.affinity.required, *pod.affinity.required_anti) if pod is not None else ()
     return next((term.selector for term in terms if str(term.selector) == text), NOTHING)
 
 
-_PRESENCE: Final = {EXISTS: "the label", DOES_NOT_EXIST: "no label"}
+_PRESENCE_WORDS: Final = {EXISTS: "the label", DOES_NOT_EXIST: "no label"}
+"""The words before a label's key, for the operators that ask only whether the label is there."""
 
 
 def with_labels(selector: Selector) -> str:
-    """Describe the labels that a selector asks for, in plain words."""
+    """Describe the labels that a selector asks for, such as "with app=web, tier=a or b"."""
     if selector.empty:
         return "with any labels"
-    rules = selector.requirements or ()
-    if not selector.exact and [rule.operator for rule in rules] == [DOES_NOT_EXIST]:
-        return f"without the label {rules[0].key}"
+    requirements = selector.requirements or ()
+    if not selector.exact and [requirement.operator for requirement in requirements] == [
+        DOES_NOT_EXIST
+    ]:
+        return f"without the label {requirements[0].key}"
     parts = [f"{key}={value}" for key, value in sorted(selector.exact)]
-    for rule in rules:
-        if rule.operator in _PRESENCE:
-            parts.append(f"{_PRESENCE[rule.operator]} {rule.key}")
-        elif rule.operator == IN:
-            parts.append(f"{rule.key}={' or '.join(sorted(rule.values))}")
+    for requirement in requirements:
+        if requirement.operator in _PRESENCE_WORDS:
+            parts.append(f"{_PRESENCE_WORDS[requirement.operator]} {requirement.key}")
+        elif requirement.operator == IN:
+            parts.append(f"{requirement.key}={' or '.join(sorted(requirement.values))}")
         else:
-            parts.append(str(rule))
+            parts.append(str(requirement))
     return f"with {', '.join(parts) or selector}"
 
 
 def avoided(selector: Selector) -> str:
-    """Describe the pods that an anti-affinity's label selector matches."""
-    if selector.empty or any(rule.operator in _PRESENCE for rule in selector.requirements or ()):
+    """Describe the pods that an anti-affinity matches: "app=web", or "pods with the label app".
+
+    The selector's own syntax is used, unless it is empty or has Exists or DoesNotExist in it.
+    """
+    if selector.empty or any(
+        rule.operator in _PRESENCE_WORDS for rule in selector.requirements or ()
+    ):
         return f"pods {with_labels(selector)}"
     return str(selector)
 
 
 def source_of_ports(evidence: Evidence) -> str:
-    """Return why the pod has host ports, if its manifest does not name them as such."""
+    """Return a clause on why the pod has host ports that its author may not expect; or "".
+
+    The clause begins with a comma, and follows the list of the ports.
+    """
     if service := service_of(evidence.pod):
         return f", as k3s makes host ports of the ports of Service {evidence.name(service)}"
     if evidence.pod.spec.host_network:

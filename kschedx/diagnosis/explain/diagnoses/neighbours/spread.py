@@ -1,4 +1,13 @@
-"""The diagnoses for a pod whose rule to spread cannot be met."""
+"""Diagnoses for a pod that is Pending because of a topology spread constraint.
+
+For example, maxSkew 1 allows the next replica only in zone b, whose only node is cordoned. Messages
+call a constraint a "spread rule". A *domain* is one value of its topology key, such as one zone.
+`evidence` holds the result of replaying the scheduler for the pod, in which `SkewTooLarge` is the
+cause on each node that the constraint rules out.
+
+Each `recognize` returns None unless its diagnosis applies. *Remarks* are extra facts for
+`--details`, which are collected even if the pod gets another diagnosis.
+"""
 
 from collections import Counter
 from collections.abc import Iterator
@@ -40,6 +49,7 @@ from kschedx.model.cluster.placement import HOSTNAME, is_hard
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem.node_selectors import RENAMED_LABELS
+from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.causes.neighbours import (
     AffinityLabelMissing,
     SkewTooLarge,
@@ -64,11 +74,13 @@ class TopologyLabelMissing(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        left = evidence.left
-        if not left:
+        groups = evidence.left
+        if not groups:
             return None
-        # Nodes that only this label excludes say more than tainted nodes that have it.
-        groups = evidence.funnel.groups if left[0].stage is FunnelStage.TAINTS else left
+        if groups[0].stage is FunnelStage.TAINTS:
+            # Taints exclude the nodes that come closest. If other nodes lack this label, that is
+            # the more useful explanation, so look at all nodes.
+            groups = evidence.funnel.groups
         for group in groups:
             cause = group.cause
             if isinstance(cause, SpreadLabelMissing | AffinityLabelMissing):
@@ -77,17 +89,22 @@ class TopologyLabelMissing(Diagnosis):
         return None
 
     def nowhere(self, evidence: Evidence) -> bool:
+        """Return whether no node in the whole cluster has the label."""
         return not any(self.topology_key in n.labels for n in evidence.cluster.nodes.values())
 
     def reason(self, evidence: Evidence) -> str:
-        allowed = "" if self.nowhere(evidence) else " that it may use"
-        return f"no node{allowed} has the label {self.topology_key}, which its {self.rule} needs"
+        restriction = "" if self.nowhere(evidence) else " that it may use"
+        return (
+            f"no node{restriction} has the label {self.topology_key}, which its {self.rule} needs"
+        )
 
     def meant(self, evidence: Evidence) -> str:
+        """Return the node label that a misspelt or deprecated topologyKey stands for; or ""."""
+        if not self.nowhere(evidence):
+            return ""
         keys = sorted({key for node in evidence.cluster.nodes.values() for key in node.labels})
         successor = RENAMED_LABELS.get(self.topology_key, "")
-        meant = successor if successor in keys else likely_intended_name(self.topology_key, keys)
-        return meant if self.nowhere(evidence) else ""
+        return successor if successor in keys else likely_intended_name(self.topology_key, keys)
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         key = self.meant(evidence) or self.topology_key
@@ -96,7 +113,7 @@ class TopologyLabelMissing(Diagnosis):
         if labelled:
             yield Row(Label.NEEDS, f"{self.topology_key} (topologyKey)")
             yield Row(Label.FOUND, f"{key} on {named_or_counted(labelled, evidence)}")
-        if key == self.topology_key:
+        if key == self.topology_key:  # the key is right, so say why its nodes reject the pod
             yield from rejection_rows(labelled, evidence)
 
     def meant_values(self, evidence: Evidence) -> Iterator[MeantValue]:
@@ -105,9 +122,11 @@ class TopologyLabelMissing(Diagnosis):
 
 
 _MAX_DOMAINS: Final = 12
+"""The largest number of domains for which a remark lists the pods in each."""
 
 
-def _rules(pod: Pod, key: str) -> Iterator[TopologySpreadConstraint]:
+def _constraints_with_key(pod: Pod, key: str) -> Iterator[TopologySpreadConstraint]:
+    """Yield the pod's topology spread constraints that have this topology key."""
     return (
         constraint
         for constraint in pod.spec.topology_spread_constraints
@@ -124,31 +143,31 @@ def emptiest_domain(
     limits the number of pods in all other domains.
     """
     nodes = cluster.index.by_labels((skew.topology_key,)).get((skew.minimum_domain,), ())
-    by_node = causes.by_node
-    others = [
-        [cause for cause in on_node if not isinstance(cause, SkewTooLarge)]
-        for on_node in (by_node.get(node.name, ()) for node in nodes)
-    ]
-    if not nodes or not all(others):
+    causes_by_node = causes.by_node
+    other_causes = []  # for each node, its causes apart from the skew
+    for node in nodes:
+        node_causes = causes_by_node.get(node.name, ())
+        other_causes.append([cause for cause in node_causes if not isinstance(cause, SkewTooLarge)])
+    if not nodes or not all(other_causes):
         return
-    policies = {
-        constraint.node_taints_policy or "Ignore"
-        for constraint in _rules(pod.pod, skew.topology_key)
-    }
-    cordoned = all(any(map(is_cordon, on_node)) for on_node in others)
-    tainted = all(any(isinstance(c, UntoleratedTaint) for c in on_node) for on_node in others)
+
+    constraints = _constraints_with_key(pod.pod, skew.topology_key)
+    taint_policies = {constraint.node_taints_policy or "Ignore" for constraint in constraints}
+    are_cordoned = all(any(map(is_cordon, on_node)) for on_node in other_causes)
+    are_tainted = all(any(map(_is_taint, on_node)) for on_node in other_causes)
     maximum = skew.minimum + skew.max_skew
+    obstacles = [cause.subject() for cause in other_causes[0] if not is_cordon_taint(cause)]
     message = (
         f"{join_names([node.name for node in nodes])} cannot take the pod "
-        f"({join_names([cause.subject() for cause in others[0] if not is_cordon_taint(cause)])}) "
+        f"({join_names(obstacles)}) "
         f"but {inflect(len(nodes), 'counts', 'count')} as the domain with the fewest matching pods "
         f"({skew.minimum}), so no domain may have more than {maximum}"
     )
-    if tainted and "Ignore" in policies:
+    if are_tainted and "Ignore" in taint_policies:
         message += "; it counts because nodeTaintsPolicy is Ignore"
-    elif cordoned and not tainted:
+    elif are_cordoned and not are_tainted:
         message += f"; it lacks taint {UNSCHEDULABLE.key}, so nodeTaintsPolicy cannot exclude it"
-    if cordoned:
+    if are_cordoned:
         message += "; this ends once the node is uncordoned or deleted"
     yield make_remark(
         "minimum-held-by-closed-node",
@@ -159,49 +178,53 @@ def emptiest_domain(
         minimum=skew.minimum,
         most_per_domain=maximum,
         node_count=len(nodes),
-        closed_by=[cause.code for cause in others[0]],
-        node_taints_policies=sorted(policies),
+        closed_by=[cause.code for cause in other_causes[0]],
+        node_taints_policies=sorted(taint_policies),
     )
+
+
+def _is_taint(cause: Cause) -> bool:
+    return isinstance(cause, UntoleratedTaint)
 
 
 def pods_by_domain(pod: PodView, cluster: ClusterView, key: str) -> Iterator[Remark]:
     """Yield a remark that shows how the pods are spread over the topology key `key`.
 
     It counts the pods in each domain that match the pod's topology spread constraint. Each count is
-    broken down by the `pod-template-hash` label.
+    broken down by revision, as in "a 3 (2 of 5d8f, 1 of 7c9b), b 0".
     """
-    selector = next(
-        (
-            constraint.label_selector
-            for constraint in _rules(pod.pod, key)
-            if constraint.label_selector
-        ),
-        None,
-    )
-    values = [value for (value,) in cluster.index.by_labels((key,)) if value is not None]
-    if selector is None or not 0 < len(values) <= _MAX_DOMAINS:
+    selectors = (constraint.label_selector for constraint in _constraints_with_key(pod.pod, key))
+    selector = next(filter(None, selectors), None)
+    domains = [value for (value,) in cluster.index.by_labels((key,)) if value is not None]
+    if selector is None or not 0 < len(domains) <= _MAX_DOMAINS:
         return
-    domains = {value: Counter[str]() for value in sorted(values)}
-    for name, pods in cluster.select(pod.namespace, parse(selector)).items():
-        if (domain := cluster.nodes[name].labels.get(key)) is not None:
-            running = (other.pod for other in pods if not other.terminating)
-            domains[domain].update(
-                replica.labels.get(revision_label_of(replica), "") for replica in running
-            )
-    revisions = {
-        domain: {revision: n for revision, n in sorted(pods.items()) if revision}
-        for domain, pods in domains.items()
-    }
-    counts = []
-    for domain, total in domains.items():
-        parts = ", ".join(f"{n} of {revision}" for revision, n in revisions[domain].items())
-        counts.append(f"{domain} {total.total()}{f' ({parts})' if parts else ''}")
+
+    # For each domain, the number of pods of each revision. A pod without a revision counts as "".
+    counters = {domain: Counter[str]() for domain in sorted(domains)}
+    for node_name, pods in cluster.select(pod.namespace, parse(selector)).items():
+        domain = cluster.nodes[node_name].labels.get(key)
+        if domain is None:
+            continue
+        for view in pods:
+            if not view.terminating:  # the scheduler does not count terminating pods either
+                counters[domain][view.pod.labels.get(revision_label_of(view.pod), "")] += 1
+
+    pods_by_revision = {}
+    descriptions = []
+    for domain, counter in counters.items():
+        description = f"{domain} {counter.total()}"
+        revisions = {revision: count for revision, count in sorted(counter.items()) if revision}
+        if revisions:
+            pods_by_revision[domain] = revisions
+            parts = ", ".join(f"{count} of {revision}" for revision, count in revisions.items())
+            description += f" ({parts})"
+        descriptions.append(description)
     yield make_remark(
         "spread-counts",
-        f"matching pods by {key}: {', '.join(counts)}",
+        f"matching pods by {key}: {', '.join(descriptions)}",
         topology_key=key,
-        pods_by_domain={domain: pods.total() for domain, pods in domains.items()},
-        pods_by_revision={domain: pods for domain, pods in revisions.items() if pods},
+        pods_by_domain={domain: counter.total() for domain, counter in counters.items()},
+        pods_by_revision=pods_by_revision,
     )
 
 
@@ -228,18 +251,20 @@ class TooFewDomains(Diagnosis):
 
     def reason(self, evidence: Evidence) -> str:
         wanted = format_count(self.min_domains, topology_noun(self.topology_key))
-        exist = f"{inflect(self.domain_count, 'is', 'are')} only {self.domain_count}"
-        return f"its spread rule asks for {wanted}, and there {exist}"
+        verb = inflect(self.domain_count, "is", "are")
+        return f"its spread rule asks for {wanted}, and there {verb} only {self.domain_count}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        word = topology_noun(self.topology_key)
-        most = format_count(self.max_skew, "pod")
-        wanted = f"{format_count(self.min_domains, word)} (minDomains)"
-        yield Row(Label.NEEDS, f"{wanted}, to have more than {most} (maxSkew) in a {word}")
+        noun = topology_noun(self.topology_key)
+        yield Row(
+            Label.NEEDS,
+            f"{format_count(self.min_domains, noun)} (minDomains), "
+            f"to have more than {format_count(self.max_skew, 'pod')} (maxSkew) in a {noun}",
+        )
         skews = evidence.funnel.causes(SkewTooLarge).values()
-        names = sorted({each.domain for each in skews if each.topology_key == self.topology_key})
-        if len(names) == self.domain_count:
-            yield Row(Label.FOUND, noun_and_names(word, names))
+        domains = sorted({skew.domain for skew in skews if skew.topology_key == self.topology_key})
+        if len(domains) == self.domain_count:  # a partial list would contradict the headline
+            yield Row(Label.FOUND, noun_and_names(noun, domains))
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
@@ -288,57 +313,69 @@ class SpreadBlocked(Diagnosis):
         if skew is None:
             return None
         key = skew.topology_key
-        refused = {
+        pod_count_by_refused_domain = {
             cause.domain: cause.count
             for _, cause in evidence.causes.on_nodes(SkewTooLarge)
             if cause.topology_key == key
         }
-        nodes = _allowed_nodes(skew, set(refused), evidence)
-        domains = sorted({evidence.cluster.nodes[node].labels[key] for node in nodes})
+        nodes = _allowed_nodes(skew, set(pod_count_by_refused_domain), evidence)
         if not nodes:
             return None
-        counts = tuple(sorted(set(refused.values())))
-        return cls(key, skew.max_skew, tuple(domains), nodes, skew.minimum, counts)
+        domains = sorted({evidence.cluster.nodes[node].labels[key] for node in nodes})
+        pod_counts = tuple(sorted(set(pod_count_by_refused_domain.values())))
+        return cls(key, skew.max_skew, tuple(domains), nodes, skew.minimum, pod_counts)
 
     @property
-    def _by_node(self) -> bool:
+    def _is_per_node(self) -> bool:
+        """Whether each node is a domain of its own."""
         return self.topology_key == HOSTNAME
 
-    def _places(self, evidence: Evidence) -> str:
+    def _describe_allowed_domains(self, evidence: Evidence) -> str:
         """Return the allowed domains in words, such as "cp-1" or "zone b"."""
-        if self._by_node:
+        if self._is_per_node:
             return named_or_counted(self.nodes, evidence)
         return noun_and_names(topology_noun(self.topology_key), self.domains)
 
     def reason(self, evidence: Evidence) -> str:
-        why = describe_obstacle(groups_of(self.nodes, evidence), evidence)
-        if not (why or self._by_node) and (cordons := cordon_clause(self.nodes, evidence)):
-            return f"its spread rule only allows {self._places(evidence)}, where {cordons}"
-        why = why or "cannot take it"
-        which = inflect(len(self.nodes), f"whose only node {self.nodes[0]}", "whose nodes")
-        which = "which" if self._by_node else which
-        return f"its spread rule only allows {self._places(evidence)}, {which} {why}"
+        places = self._describe_allowed_domains(evidence)
+        obstacle = describe_obstacle(groups_of(self.nodes, evidence), evidence)
+        if not obstacle and not self._is_per_node:
+            # The nodes have no obstacle in common. If some are cordoned, say at least that.
+            cordons = cordon_clause(self.nodes, evidence)
+            if cordons:
+                return f"its spread rule only allows {places}, where {cordons}"
+        if self._is_per_node:
+            subject = "which"
+        else:
+            subject = inflect(len(self.nodes), f"whose only node {self.nodes[0]}", "whose nodes")
+        return f"its spread rule only allows {places}, {subject} {obstacle or 'cannot take it'}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        word = topology_noun(self.topology_key)
-        yield Row(Label.NEEDS, f"an even spread of its pods over {word}s (maxSkew {self.max_skew})")
+        noun = topology_noun(self.topology_key)
+        yield Row(Label.NEEDS, f"an even spread of its pods over {noun}s (maxSkew {self.max_skew})")
         yield self._counts_row(evidence)
-        if old := _old_pods(evidence):
-            yield Row(Label.FOUND, f"{format_count(old, 'pod')} of another revision among them")
+        if old_pod_count := _count_pods_of_other_revisions(evidence):
+            yield Row(
+                Label.FOUND, f"{format_count(old_pod_count, 'pod')} of another revision among them"
+            )
         yield from rows_beside_obstacle(self.nodes, evidence)
-        yield from _rows_on_room(groups_of(self.nodes, evidence)[-1], evidence)
+        yield from _shortage_rows(groups_of(self.nodes, evidence)[-1], evidence)
 
     def _counts_row(self, evidence: Evidence) -> Row:
-        pods = format_count(self.minimum, "pod")
-        if self.domains[1:] and self.max_skew > 1:  # the allowed domains may differ
-            pods = f"fewer than {format_count(self.others[0], 'pod')} each"
-        elif self.domains[1:] and self.minimum:
-            pods = f"{pods} each"
-        others = format_range(self.others[0], self.others[-1])
-        at = "on" if self._by_node else "in"
-        word = topology_noun(self.topology_key)
-        places = self._places(evidence)
-        return Row(Label.FOUND, f"{pods} {at} {places}, and {others} {at} each other {word}")
+        """Return a row such as "0 pods in zone b, and 2 in each other zone"."""
+        allowed_count = format_count(self.minimum, "pod")
+        if len(self.domains) > 1 and self.max_skew > 1:
+            # With such a maxSkew, the allowed domains may have different numbers of pods.
+            allowed_count = f"fewer than {format_count(self.others[0], 'pod')} each"
+        elif len(self.domains) > 1 and self.minimum:
+            allowed_count = f"{allowed_count} each"
+        other_counts = format_range(self.others[0], self.others[-1])
+        preposition = "on" if self._is_per_node else "in"
+        return Row(
+            Label.FOUND,
+            f"{allowed_count} {preposition} {self._describe_allowed_domains(evidence)}, "
+            f"and {other_counts} {preposition} each other {topology_noun(self.topology_key)}",
+        )
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
@@ -348,68 +385,98 @@ class SpreadBlocked(Diagnosis):
         for cause in evidence.causes.examples(SkewTooLarge):
             skews.setdefault(cause.topology_key, cause)
         for key, skew in skews.items():
+            # With fewer domains than minDomains, the minimum is 0 whatever any domain holds.
             if skew.domains >= skew.min_domains:
                 yield from emptiest_domain(pod, cluster, evidence.causes, skew)
             yield from pods_by_domain(pod, cluster, key)
 
 
-def _rows_on_room(group: RejectionGroup, evidence: Evidence) -> Iterator[Row]:
-    """Yield what the allowed nodes all lack as well, if another spread rule rejects them."""
-    causes = (evidence.causes.by_node[node] for node in group.nodes)
-    short = ({c.resource for c in each if isinstance(c, InsufficientResource)} for each in causes)
-    if isinstance(group.cause, SkewTooLarge) and (resources := sorted(set.intersection(*short))):
+def _shortage_rows(group: RejectionGroup, evidence: Evidence) -> Iterator[Row]:
+    """Yield a row on the resources that all nodes of `group` lack, if their main cause is a skew.
+
+    These nodes are allowed by one spread constraint and rejected by another. Without this row, it
+    would seem that relaxing the other constraint is enough.
+    """
+    if not isinstance(group.cause, SkewTooLarge):
+        return
+    short_resources_per_node = []
+    for node in group.nodes:
+        causes = evidence.causes.by_node[node]
+        short_resources_per_node.append(
+            {cause.resource for cause in causes if isinstance(cause, InsufficientResource)}
+        )
+    if resources := sorted(set.intersection(*short_resources_per_node)):
         nodes = named_or_counted(group.nodes, evidence)
-        have = inflect(len(group.nodes), "has", "have")
-        yield Row(Label.NODES, f"{nodes} also {have} too little free {join_few_names(resources)}")
+        verb = inflect(len(group.nodes), "has", "have")
+        yield Row(Label.NODES, f"{nodes} also {verb} too little free {join_few_names(resources)}")
 
 
 def empty_tainted_nodes(skew: SkewTooLarge, evidence: Evidence) -> tuple[str, ...]:
-    """Return the nodes of the empty domains, if their taints keep the pod off all of them."""
+    """Return the nodes of the domains without matching pods, if taints keep the pod off them all.
+
+    Return () if any of these nodes has another main cause, if the constraint also allows the pod in
+    domains that are not empty, or if there are fewer domains than minDomains.
+    """
     if skew.minimum or skew.max_skew > 1 or skew.domains < skew.min_domains:
         return ()
-    skews = (cause for _, cause in evidence.causes.on_nodes(SkewTooLarge))
-    refused = {each.domain for each in skews if each.topology_key == skew.topology_key}
-    nodes = _allowed_nodes(skew, refused, evidence)
-    return nodes if all(g.stage is FunnelStage.TAINTS for g in groups_of(nodes, evidence)) else ()
+    refused_domains = {
+        cause.domain
+        for _, cause in evidence.causes.on_nodes(SkewTooLarge)
+        if cause.topology_key == skew.topology_key
+    }
+    nodes = _allowed_nodes(skew, refused_domains, evidence)
+    are_all_tainted = all(group.stage is FunnelStage.TAINTS for group in groups_of(nodes, evidence))
+    return nodes if are_all_tainted else ()
 
 
-def _allowed_nodes(skew: SkewTooLarge, refused: set[str], evidence: Evidence) -> tuple[str, ...]:
-    """Return the nodes on which the topology spread constraint would allow the pod.
+def _allowed_nodes(
+    skew: SkewTooLarge, refused_domains: set[str], evidence: Evidence
+) -> tuple[str, ...]:
+    """Return the nodes on which the topology spread constraint behind `skew` would allow the pod.
 
     Nodes that the constraint ignores, because of nodeAffinityPolicy or nodeTaintsPolicy, are left
     out.
     """
-    rule = next(_rules(evidence.pod, skew.topology_key), None)
-    uncounted: list[type] = []
-    if rule is None or rule.node_affinity_policy != "Ignore":
-        uncounted.append(NodeAffinityMismatch)
-    if rule is not None and rule.node_taints_policy == "Honor":
-        uncounted.append(UntoleratedTaint)
-    by_node = evidence.causes.by_node
-    return tuple(
-        name
-        for name, node in evidence.cluster.nodes.items()
-        if (domain := node.labels.get(skew.topology_key)) is not None
-        and domain not in refused
-        and (name in by_node or domain == skew.minimum_domain)
-        and not any(type(cause) in uncounted for cause in by_node.get(name, ()))
-    )
+    constraint = next(_constraints_with_key(evidence.pod, skew.topology_key), None)
+    # By default, nodeAffinityPolicy is Honor and nodeTaintsPolicy is Ignore.
+    excluding_causes: list[type] = []
+    if constraint is None or constraint.node_affinity_policy != "Ignore":
+        excluding_causes.append(NodeAffinityMismatch)
+    if constraint is not None and constraint.node_taints_policy == "Honor":
+        excluding_causes.append(UntoleratedTaint)
+
+    causes_by_node = evidence.causes.by_node
+    allowed = []
+    for name, node in evidence.cluster.nodes.items():
+        domain = node.labels.get(skew.topology_key)
+        if domain is None or domain in refused_domains:
+            continue
+        # Of the nodes that the scheduler has not evaluated, only the emptiest domain is known to
+        # be allowed.
+        if name not in causes_by_node and domain != skew.minimum_domain:
+            continue
+        if not any(type(cause) in excluding_causes for cause in causes_by_node.get(name, ())):
+            allowed.append(name)
+    return tuple(allowed)
 
 
-def _old_pods(evidence: Evidence) -> int:
-    """Count the pods from other revisions of the Deployment that affect this pod's spreading."""
+def _count_pods_of_other_revisions(evidence: Evidence) -> int:
+    """Count the pods from other revisions of the pod's workload that its spread rules count."""
     pod = evidence.pod
-    label = revision_label_of(pod)
-    revision = pod.labels.get(label)
-    rules = pod.spec.topology_spread_constraints
-    if revision is None or any(label in rule.match_label_keys for rule in rules):
+    revision_label = revision_label_of(pod)
+    revision = pod.labels.get(revision_label)
+    constraints = pod.spec.topology_spread_constraints
+    if revision is None:
         return 0
-    selectors = [parse(rule.label_selector) for rule in rules if is_hard(rule)]
-    return sum(
-        other.labels.get(label, revision) != revision
-        and not other.terminating
-        and any(selector.matches(other.labels) for selector in selectors)
-        and is_sibling(other.pod, evidence)
-        for pods in evidence.cluster.pods_in_namespace(pod.namespace).values()
-        for other in pods
-    )
+    if any(revision_label in constraint.match_label_keys for constraint in constraints):
+        return 0  # with that label in matchLabelKeys, only the pod's own revision is counted
+    selectors = [parse(rule.label_selector) for rule in constraints if is_hard(rule)]
+    count = 0
+    for pods in evidence.cluster.pods_in_namespace(pod.namespace).values():
+        for other in pods:
+            if other.labels.get(revision_label, revision) == revision or other.terminating:
+                continue
+            is_selected = any(selector.matches(other.labels) for selector in selectors)
+            if is_selected and is_sibling(other.pod, evidence):
+                count += 1
+    return count

@@ -1,4 +1,11 @@
-"""The diagnoses for a pod whose rules are not those of its current template."""
+"""Diagnoses for a pod that is Pending because of a rule that its current template does not have.
+
+A *rule* here is an entry of the nodeSelector or an expression of the required node affinity. The
+user would search the manifest for it in vain: either admission has added it to the pod, as a
+RuntimeClass does, or the template has changed since the pod was created. `evidence` holds the
+result of replaying the scheduler for the pod. Each `recognize` returns None unless its diagnosis
+applies.
+"""
 
 from collections.abc import Iterator
 from typing import Self
@@ -27,6 +34,7 @@ from kschedx.diagnosis.explain.rejections.node_rows import rejection_rows
 from kschedx.diagnosis.explain.situation import Situation
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.scheduling import RuntimeClass
+from kschedx.model.api.workloads.workload import Templated
 from kschedx.model.cluster.ownership import controller_chain
 from kschedx.model.cluster.template_differences import NODE_RULES
 from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
@@ -57,54 +65,57 @@ class AddedNodeRule(Diagnosis):
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         causes = mismatches(evidence)
-        owner = (
-            next(iter(controller_chain(evidence.pod, evidence.snapshot)), None) if causes else None
-        )
-        everywhere = unmet_everywhere(causes) if causes else []
-        suspects = everywhere or {r.key: r for r in _sole_obstacles(evidence).values()}.values()
+        if not causes:
+            return None
+        pod = evidence.pod
+        owner = next(iter(controller_chain(pod, evidence.snapshot)), None)
+        # An added rule can also do harm if some nodes meet it, but not those that the pod's own
+        # rules select. Such a rule is the only one that these nodes fail.
+        unmet_on_all_nodes = unmet_everywhere(causes)
+        suspects = unmet_on_all_nodes or _distinct_sole_obstacles(evidence)
         for unmet in suspects:
             if owner is not None and requires(unmet, owner.template.spec):
+                continue  # the user has written this rule
+            if _is_added_by_controller(unmet, evidence) or not requires(unmet, pod.spec):
                 continue
-            annotation = _annotation(unmet, evidence)
-            runtime_class = _class(unmet, evidence)
-            differences = evidence.template_differences
-            if any(rule.key == unmet.key for rule in differences.generated):
+            annotation = _annotation_that_adds(unmet, evidence)
+            runtime_class = _runtime_class_that_adds(unmet, evidence)
+            has_known_source = bool(annotation or runtime_class)
+            if not has_known_source and not _is_changed_at_admission(owner, evidence):
                 continue
-            by_webhook = owner is not None and (
-                not owner.may_have_changed_since(evidence.pod)
-                or (bool(differences.added) and not differences.template_may_be_newer)
-            )
-            if not (
-                requires(unmet, evidence.pod.spec) and (annotation or runtime_class or by_webhook)
-            ):
-                continue
-            if everywhere or gets_further(without_selector(unmet.key), evidence):
-                is_open = in_selector(unmet, evidence.pod.spec) and not annotation
-                default = is_open and not runtime_class and gets_openshift_default(evidence)
-                return cls(
-                    describe_requirement(unmet), unmet.key, annotation, runtime_class, default
+            if unmet_on_all_nodes or gets_further(without_selector(unmet.key), evidence):
+                cluster_default = (
+                    not has_known_source
+                    and in_selector(unmet, pod.spec)
+                    and gets_openshift_default(evidence)
                 )
+                requirement = describe_requirement(unmet)
+                return cls(requirement, unmet.key, annotation, runtime_class, cluster_default)
         return None
 
-    def _source(self, evidence: Evidence) -> str:
+    def _describe_source(self, evidence: Evidence) -> str:
+        """Return what has added the rule, as the subject of a sentence."""
         if self.annotation:
             return f"namespace {evidence.pod.namespace}"
         return f"RuntimeClass {self.runtime_class}" if self.runtime_class else "admission"
 
     def reason(self, evidence: Evidence) -> str:
-        which = who_fails(evidence)
+        clause = who_fails(evidence)
         if nodes := self.selected_nodes(evidence):
-            which = inflect(len(nodes), f"which its node {nodes[0]} fails", "which its nodes fail")
-        return f"{self._source(evidence)} adds the rule {self.requirement}, {which}"
+            clause = inflect(len(nodes), f"which its node {nodes[0]} fails", "which its nodes fail")
+        return f"{self._describe_source(evidence)} adds the rule {self.requirement}, {clause}"
 
     def selected_nodes(self, evidence: Evidence) -> list[str]:
-        """Return the nodes that the pod's own rules select, if only other nodes meet this one."""
+        """Return the nodes that the pod's own rules select, but that fail the added rule.
+
+        The list is empty if there is a rule that no node at all meets.
+        """
         if unmet_everywhere(mismatches(evidence)):
             return []
         return [name for name, rule in _sole_obstacles(evidence).items() if rule.key == self.key]
 
     def shared_reason(self, evidence: Evidence) -> str:
-        source = self._source(evidence)
+        source = self._describe_source(evidence)
         return f"{source} adds the rule {self.requirement}, which excludes its nodes"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
@@ -117,11 +128,15 @@ class AddedNodeRule(Diagnosis):
         yield from rows_on_label(self.key, evidence)
 
     def foreign_rule(self, evidence: Evidence) -> ForeignRule | None:
-        return next((r for r in foreign_rules(evidence) if r.rule.kind not in NODE_RULES), None)
+        """Return another difference from the template. `rows` already shows the node rule."""
+        for difference in foreign_rules(evidence):
+            if difference.rule.kind not in NODE_RULES:
+                return difference
+        return None
 
 
 def _sole_obstacles(evidence: Evidence) -> dict[str, FailedRequirement]:
-    """Return the entry of the nodeSelector that a node fails, if it meets all other such rules."""
+    """Map each node that fails just one rule, an entry of the nodeSelector, to that rule."""
     return {
         name: cause.failed[0]
         for name, cause in mismatches(evidence).items()
@@ -129,18 +144,47 @@ def _sole_obstacles(evidence: Evidence) -> dict[str, FailedRequirement]:
     }
 
 
-def _annotation(unmet: FailedRequirement, evidence: Evidence) -> str:
+def _distinct_sole_obstacles(evidence: Evidence) -> list[FailedRequirement]:
+    """Return the entries of the nodeSelector that are the only rule that some node fails."""
+    rule_by_key = {rule.key: rule for rule in _sole_obstacles(evidence).values()}
+    return list(rule_by_key.values())
+
+
+def _is_added_by_controller(unmet: FailedRequirement, evidence: Evidence) -> bool:
+    """Return whether the workload's controller adds a rule for this label to its pods.
+
+    LeaderWorkerSet does that to keep the workers next to their leader.
+    """
+    return any(rule.key == unmet.key for rule in evidence.template_differences.generated)
+
+
+def _is_changed_at_admission(owner: Templated | None, evidence: Evidence) -> bool:
+    """Return whether only admission can explain that the pod differs from its owner's template.
+
+    The other explanation would be that the template has changed since the pod was created.
+    """
+    if owner is None:
+        return False
+    if not owner.may_have_changed_since(evidence.pod):
+        return True
+    differences = evidence.template_differences
+    return bool(differences.added) and not differences.template_may_be_newer
+
+
+def _annotation_that_adds(unmet: FailedRequirement, evidence: Evidence) -> str:
     """Return the namespace annotation that adds the unmet label requirement; empty if none does."""
-    selected = in_selector(unmet, evidence.pod.spec)
-    return annotation_adding(f"{unmet.key}={unmet.values[0]}", evidence) if selected else ""
+    if not in_selector(unmet, evidence.pod.spec):
+        return ""  # such an annotation adds only to the nodeSelector
+    return annotation_adding(f"{unmet.key}={unmet.values[0]}", evidence)
 
 
-def _class(unmet: FailedRequirement, evidence: Evidence) -> str:
+def _runtime_class_that_adds(unmet: FailedRequirement, evidence: Evidence) -> str:
     """Return the name of the pod's RuntimeClass if it adds the unmet label requirement, else ""."""
-    item = evidence.snapshot.get(RuntimeClass, evidence.pod.spec.runtime_class_name or "")
-    if item is None or item.scheduling is None:
+    runtime_class = evidence.snapshot.get(RuntimeClass, evidence.pod.spec.runtime_class_name or "")
+    if runtime_class is None or runtime_class.scheduling is None:
         return ""
-    return item.name if (item.scheduling.node_selector.get(unmet.key),) == unmet.values else ""
+    value = runtime_class.scheduling.node_selector.get(unmet.key)
+    return runtime_class.name if unmet.values == (value,) else ""
 
 
 class OutdatedNodeRule(Diagnosis):
@@ -167,13 +211,14 @@ class OutdatedNodeRule(Diagnosis):
             return None
         owner = next(iter(controller_chain(pod, evidence.snapshot)), None)
         for unmet in unmet_everywhere(causes):
-            generated = evidence.template_differences.generated
-            if not requires(unmet, pod.spec) or any(rule.key == unmet.key for rule in generated):
+            if _is_added_by_controller(unmet, evidence) or not requires(unmet, pod.spec):
                 continue
             if owner is not None:
                 if owner.may_have_changed_since(pod) and not requires(unmet, owner.template.spec):
                     return cls(describe_requirement(unmet), by_template=True)
-            elif reference.kind not in WORKLOADS_BY_NAME and _siblings_lack(unmet, evidence):
+            elif reference.kind not in WORKLOADS_BY_NAME and _siblings_lack_rule(unmet, evidence):
+                # A custom controller has no template that kschedx can read, so its other pods
+                # are the only sign of its present settings.
                 return cls(describe_requirement(unmet), by_template=False)
         return None
 
@@ -188,10 +233,10 @@ class OutdatedNodeRule(Diagnosis):
             yield Row(Label.FOUND, f"no rule for that label in the other pods of {owner}")
 
     def foreign_rule(self, evidence: Evidence) -> ForeignRule | None:
-        return None  # its own row says that
+        return None  # `rows` already shows how the pod differs from its template
 
 
-def _siblings_lack(unmet: FailedRequirement, evidence: Evidence) -> bool:
+def _siblings_lack_rule(unmet: FailedRequirement, evidence: Evidence) -> bool:
     """Return whether the pod's controller has other pods on nodes, and none requires this label.
 
     Return False for a pod that runs to completion, because deleting it may fail its workflow.
@@ -199,17 +244,18 @@ def _siblings_lack(unmet: FailedRequirement, evidence: Evidence) -> bool:
     pod = evidence.pod
     if pod.spec.restart_policy not in ("", "Always"):
         return False
-    siblings = [
+    sibling_specs = [
         other.pod.spec
         for pods in evidence.cluster.pods_in_namespace(pod.namespace).values()
         for other in pods
         if other.pod.metadata.controller == pod.metadata.controller
     ]
-    return bool(siblings) and not any(
-        unmet.key in spec.node_selector
-        or any(each.key == unmet.key for each in required_expressions(spec))
-        for spec in siblings
-    )
+    for spec in sibling_specs:
+        if unmet.key in spec.node_selector:
+            return False
+        if any(expression.key == unmet.key for expression in required_expressions(spec)):
+            return False
+    return bool(sibling_specs)
 
 
 class OutdatedRevision(Diagnosis):
@@ -231,10 +277,12 @@ class OutdatedRevision(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        old = evidence.what_if.outdated
-        if old is None or evidence.situation is not Situation.ROLLOUT_DEADLOCK:
+        outdated = evidence.what_if.outdated
+        if outdated is None or evidence.situation is not Situation.ROLLOUT_DEADLOCK:
             return None
-        return cls(old.revision, old.current_revision, old.partition, tuple(old.nodes))
+        return cls(
+            outdated.revision, outdated.current_revision, outdated.partition, tuple(outdated.nodes)
+        )
 
     def reason(self, evidence: Evidence) -> str:
         if self.partition:

@@ -1,4 +1,13 @@
-"""The diagnoses for required labels or nodes that the cluster lacks, and what was meant."""
+"""Diagnoses for a pod whose nodeSelector or required node affinity matches no node.
+
+For example, the pod selects `disktype=sdd`, and the nodes have `disktype=ssd`. `evidence` holds the
+result of replaying the scheduler for the pod. Each node that does not match has a
+`NodeAffinityMismatch`, which lists the `FailedRequirement`s (also called *rules*) that the node
+fails.
+
+The functions at the top find and describe these rules, and guess what a misspelt one means. The
+diagnoses follow. Each `recognize` returns None unless its diagnosis applies.
+"""
 
 import re
 from collections.abc import Iterable, Iterator, Mapping
@@ -61,26 +70,34 @@ def mismatches(evidence: Evidence) -> dict[str, NodeAffinityMismatch]:
 
 
 def unmet_everywhere(causes: dict[str, NodeAffinityMismatch]) -> list[FailedRequirement]:
-    """Return the label requirements that fail on all of these nodes."""
-    first = next(iter(causes.values()))
-    failed = {frozenset(each[:3] for each in cause.failed) for cause in causes.values()}
-    return [
-        each for each in first.failed if all(each[:3] in requirements for requirements in failed)
-    ]
+    """Return the label requirements that fail on all of these nodes. `causes` must not be empty."""
+    first_cause = next(iter(causes.values()))
+    # `rule[:3]` is (key, operator, values). The fourth field is the node's own value of the label.
+    failed_sets = {frozenset(rule[:3] for rule in cause.failed) for cause in causes.values()}
+    unmet = []
+    for rule in first_cause.failed:
+        if all(rule[:3] in failed for failed in failed_sets):
+            unmet.append(rule)
+    return unmet
 
 
 def who_fails(evidence: Evidence) -> str:
-    """Return "which no node meets", or a narrower clause if the pod is tied to certain nodes."""
+    """Return the clause that follows an unmet rule, such as "which no node meets".
+
+    If something else, such as a volume, ties the pod to certain nodes, the clause is about those.
+    """
     nodes = evidence.funnel.remaining_nodes
     if not evidence.funnel.excluded:
         return "which no node meets"
-    return f"which {f'its node {nodes[0]} fails' if len(nodes) == 1 else 'its nodes fail'}"
+    return f"which its node {nodes[0]} fails" if len(nodes) == 1 else "which its nodes fail"
 
 
 def required_expressions(spec: PodSpec) -> Iterator[NodeSelectorRequirement]:
     """Yield the label expressions of all terms of the required node affinity."""
     required = spec.required_nodes
-    for term in required.node_selector_terms if required is not None else ():
+    if required is None:
+        return
+    for term in required.node_selector_terms:
         yield from term.match_expressions
 
 
@@ -91,41 +108,56 @@ def in_selector(requirement: FailedRequirement, spec: PodSpec) -> bool:
 
 def requires(requirement: FailedRequirement, spec: PodSpec) -> bool:
     """Return whether the nodeSelector or the required node affinity has this requirement."""
-    return in_selector(requirement, spec) or any(
-        (each.key, each.operator, set(each.values))
-        == (requirement.key, requirement.operator, set(requirement.values))
-        for each in required_expressions(spec)
+    if in_selector(requirement, spec):
+        return True
+    return any(
+        expression.key == requirement.key
+        and expression.operator == requirement.operator
+        and set(expression.values) == set(requirement.values)
+        for expression in required_expressions(spec)
     )
 
 
 def rule_row(requirements: Iterable[FailedRequirement], spec: PodSpec) -> Row:
-    """Return the Needs row with rules for node labels, and the field that has each."""
-    by_field: dict[str, list[str]] = {}
-    for each in requirements:
-        field = "nodeSelector" if in_selector(each, spec) else "node affinity"
-        by_field.setdefault(field, []).append(describe_requirement(each))
-    rules = [f"{join_names(words)} ({field})" for field, words in by_field.items()]
+    """Return a Needs row that lists rules by their field, as in "disk=ssd (nodeSelector)"."""
+    descriptions_by_field: dict[str, list[str]] = {}
+    for requirement in requirements:
+        field = "nodeSelector" if in_selector(requirement, spec) else "node affinity"
+        descriptions_by_field.setdefault(field, []).append(describe_requirement(requirement))
+    rules = [
+        f"{join_names(descriptions)} ({field})"
+        for field, descriptions in descriptions_by_field.items()
+    ]
     return Row(Label.NEEDS, join_all(rules))
 
 
 def value_rows(rule: FailedRequirement, evidence: Evidence) -> Iterator[Row]:
-    """Yield the values that the closest nodes have for a rule's label, the nearest first."""
-    labels = {name: evidence.cluster.nodes[name].labels for name in evidence.funnel.remaining_nodes}
-    found = {name: each[rule.key] or '""' for name, each in labels.items() if rule.key in each}
-    if found:
-        values = join_names(nearest_first("".join(rule.values[:1]), set(found.values())), "or")
-        nodes = named_or_counted(list(found), evidence)
+    """Yield a row with the values that the nodes have for a rule's label, the most similar first.
+
+    Only the nodes that no earlier check has excluded count.
+    """
+    value_by_node = {}
+    for name in evidence.funnel.remaining_nodes:
+        labels = evidence.cluster.nodes[name].labels
+        if rule.key in labels:
+            value_by_node[name] = labels[rule.key] or '""'
+    if value_by_node:
+        wanted_value = rule.values[0] if rule.values else ""
+        values = join_names(nearest_first(wanted_value, set(value_by_node.values())), "or")
+        nodes = named_or_counted(list(value_by_node), evidence)
         yield Row(Label.FOUND, f"{rule.key}={values} on {nodes}")
     elif any(rule.values):
-        may_use = " that it may use" if evidence.funnel.excluded else ""
-        yield Row(Label.FOUND, f"no label with the key {rule.key} on any node{may_use}")
+        restriction = " that it may use" if evidence.funnel.excluded else ""
+        yield Row(Label.FOUND, f"no label with the key {rule.key} on any node{restriction}")
 
 
 def rows_on_label(key: str, evidence: Evidence) -> Iterator[Row]:
-    """Yield the `value_rows` for the pod's failed rule about this label."""
-    failed = (rule for cause in mismatches(evidence).values() for rule in cause.failed)
-    if rule := next((rule for rule in failed if rule.key == key), None):
-        yield from value_rows(rule, evidence)
+    """Yield a row with the nodes' values for a label, if the pod has an unmet rule about it."""
+    for cause in mismatches(evidence).values():
+        for rule in cause.failed:
+            if rule.key == key:
+                yield from value_rows(rule, evidence)
+                return
 
 
 class LabelCorrection(Record):
@@ -135,42 +167,54 @@ class LabelCorrection(Record):
     value: str | None
     """The corrected value; None if only the key is wrong."""
     renamed: bool = False
+    """Whether the old key is deprecated, and not misspelled."""
 
 
 def correction_of(
     requirement: FailedRequirement, among: Iterable[NodeView | Pod | PersistentVolume]
 ) -> LabelCorrection | None:
-    """Return the label of these objects that an unmet requirement probably meant, if any."""
+    """Return the label of the objects in `among` that an unmet requirement probably meant.
+
+    Return None if no label is similar enough.
+    """
     key = requirement.key
-    values = requirement.values
+    wanted_values = requirement.values
     if requirement.operator not in ("In", "Exists"):
         return None
     labels = {label for item in among for label in item.labels.items()}
-    if found := sorted(value for label, value in labels if label == key):
-        if not values or set(values) & set(found):
-            return None  # some node has the label, so it is no typo
-        meant = filter(None, (likely_intended_name(wanted, found) for wanted in values))
-        return next((LabelCorrection(key, value) for value in meant), None)
-    keys = sorted({label for label, value in labels if not values or value in values})
+
+    # If some object has the key, only the value can be wrong.
+    actual_values = sorted(value for label_key, value in labels if label_key == key)
+    if actual_values:
+        if not wanted_values or set(wanted_values) & set(actual_values):
+            return None  # some object has the label, so it is no typo
+        for wanted in wanted_values:
+            if intended_value := likely_intended_name(wanted, actual_values):
+                return LabelCorrection(key, intended_value)
+        return None
+
+    # Otherwise look for another key under which the requirement would be met.
+    keys = sorted({name for name, value in labels if not wanted_values or value in wanted_values})
     if RENAMED_LABELS.get(key) in keys:
         return LabelCorrection(RENAMED_LABELS[key], None, renamed=True)
-    similar = likely_intended_name(key, keys)
-    return LabelCorrection(similar, None) if similar else None
+    similar_key = likely_intended_name(key, keys)
+    return LabelCorrection(similar_key, None) if similar_key else None
 
 
 def unmet_labels(
     selector: LabelSelector | None, labels: Mapping[str, str]
 ) -> list[FailedRequirement]:
-    """Return the requirements of a selector that these labels do not meet."""
+    """Return the requirements of a selector that these labels do not meet; [] if it is invalid."""
     try:
         parsed = parse(selector)
     except SelectorError:
         return []
-    exact = (Requirement(key, IN, (value,)) for key, value in sorted(parsed.exact))
+    rules = [Requirement(key, IN, (value,)) for key, value in sorted(parsed.exact)]
+    rules.extend(parsed.requirements or ())
     return [
-        FailedRequirement(r.key, r.operator, tuple(sorted(r.values)), labels.get(r.key))
-        for r in (*exact, *(parsed.requirements or ()))
-        if not r.matches(labels)
+        FailedRequirement(rule.key, rule.operator, tuple(sorted(rule.values)), labels.get(rule.key))
+        for rule in rules
+        if not rule.matches(labels)
     ]
 
 
@@ -202,25 +246,26 @@ class InvalidComparison(Diagnosis):
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
-        waits = evidence.replayed and not evidence.pod.spec.node_name
-        for key, operator, value in _invalid_comparisons(evidence.pod) if waits else ():
-            yield make_remark(
-                "value-not-an-integer",
-                f"the pod's rule {key} {operator} {value} matches no node: {operator} compares "
-                f"integers, and {value} is not an integer",
-                key=key,
-                value=value,
-                operator=operator,
-            )
-        failed = {
-            (name, each.key, each.operator, each.found)
-            for name, cause in evidence.causes.on_nodes(NodeAffinityMismatch)
-            for each in cause.failed
-            if each.operator in _COMPARISONS
-            and each.found is not None
-            and parse_integer(each.found) is None
-        }
-        for name, key, operator, label in sorted(failed):
+        if evidence.replayed and not evidence.pod.spec.node_name:
+            for key, operator, value in _invalid_comparisons(evidence.pod):
+                yield make_remark(
+                    "value-not-an-integer",
+                    f"the pod's rule {key} {operator} {value} matches no node: {operator} compares "
+                    f"integers, and {value} is not an integer",
+                    key=key,
+                    value=value,
+                    operator=operator,
+                )
+
+        # A valid comparison fails too if the node's label is not an integer.
+        invalid_labels = set()
+        for name, cause in evidence.causes.on_nodes(NodeAffinityMismatch):
+            for rule in cause.failed:
+                if rule.operator not in _COMPARISONS or rule.found is None:
+                    continue
+                if parse_integer(rule.found) is None:
+                    invalid_labels.add((name, rule.key, rule.operator, rule.found))
+        for name, key, operator, label in sorted(invalid_labels):
             yield make_remark(
                 "label-not-an-integer",
                 f"{name}: label {key}={label} is not an integer, so {operator} never matches",
@@ -232,8 +277,11 @@ class InvalidComparison(Diagnosis):
 
 
 def _invalid_comparisons(pod: Pod) -> Iterator[tuple[str, str, str]]:
+    """Yield (key, operator, value) for each Gt or Lt whose value is not an integer."""
     for expression in required_expressions(pod.spec):
-        for value in expression.values if expression.operator in _COMPARISONS else ():
+        if expression.operator not in _COMPARISONS:
+            continue
+        for value in expression.values:
             if parse_integer(value) is None:
                 yield expression.key, expression.operator, value
 
@@ -250,12 +298,17 @@ class NoMatchingNode(Diagnosis):
     unmet: tuple[str, ...]
     """The requirements that no node meets; empty if only their combination excludes all nodes."""
     closest: str
-    """The node that fails the fewest requirements. Both are empty if the input lacks the rule."""
+    """The node that fails the fewest requirements.
+
+    If the input lacks the pod's node affinity, this and `unmet` are empty.
+    """
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         causes = mismatches(evidence)
         if not causes:
+            # With a `gap`, the input lacks the pod's affinity, as the output of `kubectl describe`
+            # does. This diagnosis is then tried only if the scheduler's message proves it.
             return cls((), "") if evidence.gap else None
         tainted = {node for node, _ in evidence.causes.on_nodes(UntoleratedTaint)}
         closest = min(causes, key=lambda node: (len(causes[node].failed), node in tainted))
@@ -266,32 +319,32 @@ class NoMatchingNode(Diagnosis):
             return "its scheduler reports that no node matches its node affinity"
         unmet = unmet_requirements(evidence)
         nodes = evidence.funnel.remaining_nodes
-        allowed = evidence.node_scope_text if evidence.funnel.excluded else ""
-        if any(group.stage is FunnelStage.VOLUMES for group in evidence.funnel.excluded):
-            zone, *others = {evidence.cluster.nodes[n].labels.get(ZONE, "") for n in nodes} or {""}
-            place = f" in zone {zone}" if zone and not others else ""
-            allowed = f"{place} that can reach its volume"
+        restriction = _describe_restriction(evidence)
         if not unmet:
-            return f"no node{allowed} meets {self._combination(evidence)}"
-        if allowed and len(nodes) == 1:
-            return f"its only possible node, {nodes[0]}, {_meets(unmet[0], 'lacks', 'fails')}"
-        lack = f"no node{allowed} {_meets(unmet[0])}"
-        if (scale_up := evidence.scale_up) is not None and scale_up.adds and not allowed:
-            return f"{lack} yet, but {scale_up.autoscaler} {scale_up.verb} one"
-        return lack
+            return f"no node{restriction} meets {self._describe_combination(evidence)}"
+        if restriction and len(nodes) == 1:
+            failure = _describe_rule_with_verb(unmet[0], label_verb="lacks", rule_verb="fails")
+            return f"its only possible node, {nodes[0]}, {failure}"
+        reason = f"no node{restriction} {_describe_rule_with_verb(unmet[0])}"
+        scale_up = evidence.scale_up
+        if scale_up is not None and scale_up.adds and not restriction:
+            return f"{reason} yet, but {scale_up.autoscaler} {scale_up.verb} one"
+        return reason
 
-    def _combination(self, evidence: Evidence) -> str:
+    def _describe_combination(self, evidence: Evidence) -> str:
+        """Name the rules that no node meets together, although some node meets each of them."""
         causes = mismatches(evidence)
-        match _all_failed(causes.values()):
-            case [one, other] if causes[self.closest].alternatives <= 1:
-                return f"both {describe_requirement(one)} and {describe_requirement(other)}"
+        match _all_failed_rules(causes.values()):
+            # With several affinity terms, the two rules could be alternatives.
+            case [first, second] if causes[self.closest].alternatives <= 1:
+                return f"both {describe_requirement(first)} and {describe_requirement(second)}"
         return "all of its rules for node labels"
 
     def shared_reason(self, evidence: Evidence) -> str:
         if not self.unmet:
             return "no node meets all of its rules for node labels"
         first = unmet_requirements(evidence)[0]
-        return f"{_no_node([first], evidence)} {_meets(first)}"
+        return f"{_no_node_phrase([first], evidence)} {_describe_rule_with_verb(first)}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         if evidence.gap:
@@ -304,6 +357,7 @@ class NoMatchingNode(Diagnosis):
             yield from self._rows_on_combination(evidence)
 
     def _rows_on_combination(self, evidence: Evidence) -> Iterator[Row]:
+        """Yield the rows for a pod whose rules exclude all nodes only when taken together."""
         causes = mismatches(evidence)
         closest = causes[self.closest]
         if not closest.failed:
@@ -314,25 +368,45 @@ class NoMatchingNode(Diagnosis):
             text = f"{row.text}, or another of its {closest.alternatives} terms"
             yield Row(Label.NEEDS, text)
         else:
-            yield rule_row(_all_failed(causes.values()), evidence.pod.spec)
-        found = join_names(list(dict.fromkeys(rule.actual_label() for rule in closest.failed)))
-        yield Row(Label.FOUND, f"{found} on {self.closest}, and no node comes closer")
+            yield rule_row(_all_failed_rules(causes.values()), evidence.pod.spec)
+        actual_labels = join_names(
+            list(dict.fromkeys(rule.actual_label() for rule in closest.failed))
+        )
+        yield Row(Label.FOUND, f"{actual_labels} on {self.closest}, and no node comes closer")
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
         causes = evidence.causes.on_nodes(NodeAffinityMismatch)
-        for key in sorted({each.key for _, cause in causes for each in cause.failed}):
-            yield from _similar_key(key, evidence.cluster)
+        for key in sorted({rule.key for _, cause in causes for rule in cause.failed}):
+            yield from _remark_on_similar_key(key, evidence.cluster)
 
     def repair(self, evidence: Evidence) -> Repair | None:
         unmet = unmet_requirements(evidence)
-        if unmet and (meant := correction_of(unmet[0], evidence.cluster.nodes.values())):
-            return repair_by(MeantLabel(unmet[0].key, meant.key, meant.value).apply_to_pod)
+        if unmet and (correction := correction_of(unmet[0], evidence.cluster.nodes.values())):
+            return repair_by(
+                MeantLabel(unmet[0].key, correction.key, correction.value).apply_to_pod
+            )
         return super().repair(evidence)
 
 
-def _all_failed(causes: Iterable[NodeAffinityMismatch]) -> list[FailedRequirement]:
-    """Return each requirement that some node fails."""
+def _describe_restriction(evidence: Evidence) -> str:
+    """Return the words after "no node" if an earlier check has excluded some nodes; else "".
+
+    An example is " in zone a that can reach its volume".
+    """
+    funnel = evidence.funnel
+    if not funnel.excluded:
+        return ""
+    if not any(group.stage is FunnelStage.VOLUMES for group in funnel.excluded):
+        return evidence.node_scope_text
+    zones = {evidence.cluster.nodes[name].labels.get(ZONE, "") for name in funnel.remaining_nodes}
+    only_zone = zones.pop() if len(zones) == 1 else ""
+    place = f" in zone {only_zone}" if only_zone else ""
+    return f"{place} that can reach its volume"
+
+
+def _all_failed_rules(causes: Iterable[NodeAffinityMismatch]) -> list[FailedRequirement]:
+    """Return each requirement that some node fails, sorted by key, operator and values."""
     rules = {rule[:3]: rule for cause in causes for rule in cause.failed}
     return [rules[key] for key in sorted(rules)]
 
@@ -340,24 +414,31 @@ def _all_failed(causes: Iterable[NodeAffinityMismatch]) -> list[FailedRequiremen
 def _found_rows(unmet: FailedRequirement, evidence: Evidence) -> Iterator[Row]:
     """Yield the labels that come closest to a rule, and why nodes that meet it do not help."""
     nodes = evidence.cluster.nodes
-    meant = correction_of(unmet, nodes.values())
-    if meant is None or meant.value is not None:
+    correction = correction_of(unmet, nodes.values())
+    if correction is None or correction.value is not None:
         yield from value_rows(unmet, evidence)
-    else:
-        where = named_or_counted([n for n in nodes if meant.key in nodes[n].labels], evidence)
-        successor = ", which has replaced that label," if meant.renamed else ""
-        yield Row(Label.FOUND, f"{meant.key}{successor} on {where}")
-    for group in without_nodes(evidence.funnel.excluded, evidence.nodes_failing(unmet))[:1]:
-        if group.stage is not FunnelStage.PINNED:
-            meets = inflect(len(group.nodes), "meets", "meet")
-            text = f"{meets} the rule, but {describe_rejection(group, evidence)}"
-            yield Row(Label.NODES, f"{named_or_counted(group.nodes, evidence)} {text}")
+    else:  # the key is wrong
+        labelled = [name for name, node in nodes.items() if correction.key in node.labels]
+        note = ", which has replaced that label," if correction.renamed else ""
+        yield Row(Label.FOUND, f"{correction.key}{note} on {named_or_counted(labelled, evidence)}")
+
+    matching_groups = without_nodes(evidence.funnel.excluded, evidence.nodes_failing(unmet))
+    # PINNED means that the pod is tied to other nodes by name, which needs no explanation.
+    if matching_groups and matching_groups[0].stage is not FunnelStage.PINNED:
+        group = matching_groups[0]
+        yield Row(
+            Label.NODES,
+            f"{named_or_counted(group.nodes, evidence)} "
+            f"{inflect(len(group.nodes), 'meets', 'meet')} the rule, "
+            f"but {describe_rejection(group, evidence)}",
+        )
 
 
 def _rows_on_unreplayed_message(evidence: Evidence) -> Iterator[Row]:
-    """Yield the scheduler's message if the input is a text, and the message has another reason.
+    """Quote the real scheduler's message if it does not mention the selector or node affinity.
 
-    No fix is replayed for a text, so nothing else would show the reason of an earlier filter.
+    This is only for a text input, such as the output of `kubectl describe`. No fix is replayed for
+    a text, so nothing else would show the reason of an earlier filter.
     """
     message = quoted_reason(evidence.pod) if evidence.snapshot.unknown else ""
     if message and not re.search(SELECTOR_REASON, message):
@@ -365,45 +446,52 @@ def _rows_on_unreplayed_message(evidence: Evidence) -> Iterator[Row]:
 
 
 def unmet_requirements(evidence: Evidence) -> list[FailedRequirement]:
-    """Return the label requirements that no node meets."""
+    """Return the label requirements that the pod cannot do without, and that no node meets."""
     causes = mismatches(evidence)
-    selector = evidence.pod.spec.node_selector
     if not causes:
         return []
-    several = next(iter(causes.values())).alternatives > 1
-    return [each for each in unmet_everywhere(causes) if not several or each.key in selector]
+    unmet = unmet_everywhere(causes)
+    if next(iter(causes.values())).alternatives > 1:
+        # Affinity terms are alternatives, so only the nodeSelector has to be met in any case.
+        return [rule for rule in unmet if rule.key in evidence.pod.spec.node_selector]
+    return unmet
 
 
-def _meets(rule: FailedRequirement, has: str = "has", meets: str = "meets") -> str:
+def _describe_rule_with_verb(
+    rule: FailedRequirement, label_verb: str = "has", rule_verb: str = "meets"
+) -> str:
     """Return words such as "has the label disk=ssd" or "meets its rule cores > 8"."""
     if rule.operator in ("In", "Exists"):
-        return f"{has} the label {describe_requirement(rule)}"
-    return f"{meets} its rule {describe_requirement(rule)}"
+        return f"{label_verb} the label {describe_requirement(rule)}"
+    return f"{rule_verb} its rule {describe_requirement(rule)}"
 
 
-def _no_node(unmet: Iterable[FailedRequirement], evidence: Evidence) -> str:
-    """Return "no node", or "no node that it may use" if another may meet a requirement."""
+def _no_node_phrase(unmet: Iterable[FailedRequirement], evidence: Evidence) -> str:
+    """Return "no node", or "no node that it may use" if an excluded node may meet the rules."""
     count = len(evidence.cluster.nodes)
     everywhere = all(len(evidence.nodes_failing(failure)) == count for failure in unmet)
     return "no node" if everywhere else "no node that it may use"
 
 
-def _similar_key(key: str, cluster: ClusterView) -> Iterator[Remark]:
+def _remark_on_similar_key(key: str, cluster: ClusterView) -> Iterator[Remark]:
     """Yield a remark that suggests a similar label key if no node has the label `key`."""
     if any(key in node.labels for node in cluster.nodes.values()):
         return
     keys = {label for node in cluster.nodes.values() for label in node.labels}
-    for similar in closest_names(key, sorted(keys), 1):
-        nodes = [node for node in cluster.nodes.values() if similar in node.labels]
-        names = join_names([node.name for node in nodes])
-        yield make_remark(
-            "label-key-unknown",
-            f"no node has label {key}, but {names} {inflect(len(nodes), 'has', 'have')} {similar}",
-            *(node.node for node in nodes),
-            key=key,
-            nearest_key=similar,
-            node_count=len(nodes),
-        )
+    suggestions = closest_names(key, sorted(keys), count=1)
+    if not suggestions:
+        return
+    similar = suggestions[0]
+    nodes = [node for node in cluster.nodes.values() if similar in node.labels]
+    names = join_names([node.name for node in nodes])
+    yield make_remark(
+        "label-key-unknown",
+        f"no node has label {key}, but {names} {inflect(len(nodes), 'has', 'have')} {similar}",
+        *(node.node for node in nodes),
+        key=key,
+        nearest_key=similar,
+        node_count=len(nodes),
+    )
 
 
 class NoNodes(Diagnosis):
@@ -418,11 +506,12 @@ class NoNodes(Diagnosis):
         return cls() if evidence.situation is Situation.NO_NODES else None
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
-        found = super().outlook(evidence)
-        return waiting_outlook("a node joins the cluster") if found == STAYS else found
+        outlook = super().outlook(evidence)
+        return waiting_outlook("a node joins the cluster") if outlook == STAYS else outlook
 
 
-_NODE_PLACES: Final = r"nodeSelector/kubernetes.io~1hostname|nodeSelectorTerms/.*/values/\d+"
+_NODE_NAME_POINTERS: Final = r"nodeSelector/kubernetes.io~1hostname|nodeSelectorTerms/.*/values/\d+"
+"""Matches the JSON pointers at which a nodeSelector or node affinity can name a node."""
 
 
 class NamedNodeMissing(Diagnosis):
@@ -444,18 +533,21 @@ class NamedNodeMissing(Diagnosis):
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         nodes = evidence.cluster.nodes
+        # If a node affinity selects by metadata.name, the scheduler checks only the named nodes.
         allowed = evidence.attempt.narrowed_to
         if allowed and "NodeAffinity" in evidence.attempt.narrowed_by:
             if any(name in nodes for name in allowed):
                 return None
             left_over = len(allowed) == 1 and _pins_its_pods(evidence.pod)
             return cls(tuple(sorted(allowed)), by_label=False, left_over=left_over)
+
+        # Otherwise the pod may name its node through the hostname label.
         causes = {} if evidence.funnel.excluded else mismatches(evidence)
         if not causes or next(iter(causes.values())).alternatives > 1:
             return None
         for unmet in unmet_everywhere(causes):
-            named = unmet.key == HOSTNAME and unmet.operator == "In"
-            if named and nodes.keys().isdisjoint(unmet.values):
+            selects_hostname = unmet.key == HOSTNAME and unmet.operator == "In"
+            if selects_hostname and nodes.keys().isdisjoint(unmet.values):
                 return cls(unmet.values, by_label=True, left_over=is_one_per_node(evidence.pod))
         return None
 
@@ -476,8 +568,10 @@ class NamedNodeMissing(Diagnosis):
         if self.left_over:
             return
         for name in self.names:
-            if meant := likely_intended_node(name, evidence.cluster, by_label=self.by_label):
-                yield MeantValue("node", name, meant, _NODE_PLACES)
+            if intended_name := likely_intended_node(
+                name, evidence.cluster, by_label=self.by_label
+            ):
+                yield MeantValue("node", name, intended_name, _NODE_NAME_POINTERS)
 
 
 def _pins_its_pods(pod: Pod) -> bool:
@@ -486,7 +580,7 @@ def _pins_its_pods(pod: Pod) -> bool:
     A custom controller is assumed to do so, unless the pod has a PersistentVolumeClaim.
     """
     owner = pod.metadata.controller
-    custom = owner is not None and all(owner.kind != kind.kind_name for kind in WORKLOADS)
+    has_custom_owner = owner is not None and all(owner.kind != kind.kind_name for kind in WORKLOADS)
     # A pod with a claim may have been tied to the node because its data is there.
-    stateless = not any(volume.persistent_volume_claim for volume in pod.spec.volumes)
-    return is_one_per_node(pod) or (custom and stateless)
+    is_stateless = not any(volume.persistent_volume_claim for volume in pod.spec.volumes)
+    return is_one_per_node(pod) or (has_custom_owner and is_stateless)

@@ -1,4 +1,13 @@
-"""What the diagnoses about nodes share: why a node is unavailable, and words for verdicts."""
+"""The base class and helpers of the diagnoses about temporarily unavailable nodes.
+
+They find the nodes that a Pending pod waits for and the `State` of each, and word headlines such as
+"n1 is cordoned, and no other node has room".
+
+`evidence` holds the result of replaying the scheduler for the pod. `evidence.funnel` groups the
+nodes by the main cause for which each rejects the pod. Its `left` has the nodes that the pod *may
+use*, because nothing permanent, such as a label, rules them out. `FunnelStage.STATE` marks the
+groups of unavailable nodes.
+"""
 
 import enum
 from collections.abc import Iterable, Iterator, Sequence
@@ -22,28 +31,37 @@ from kschedx.replay.engine.causes.placement import UntoleratedTaint
 
 
 def all_left(evidence: Evidence) -> str:
-    """Describe the pod's usable nodes, as in "all 3 nodes" or "both nodes that it may use"."""
+    """Describe all nodes that the pod may use, as in "all 3 nodes" or "the only node, n1,"."""
     nodes = evidence.funnel.remaining_nodes
     name = f", {nodes[0]}," if len(nodes) == 1 else ""
     return f"{format_all_nodes(len(nodes))}{evidence.node_scope_text}{name}"
 
 
-def clause_on(nodes: Sequence[str], words: str, evidence: Evidence) -> str:
+def clause_on(nodes: Sequence[str], problem: str, evidence: Evidence) -> str:
     """Return what is wrong with some nodes, such as "n1 is cordoned, and no other node has room".
 
-    The other nodes are not counted here. The Nodes rows do that.
+    `problem` is the part that follows the nodes, such as "is cordoned". The clause does not say how
+    many other nodes there are, because the rows below the headline do.
     """
     funnel = evidence.funnel
     usable = {*funnel.remaining_nodes, *funnel.unavailable}
-    others = only_nodes(funnel.groups, usable.difference(nodes))
-    if not others:
-        return f"{all_left(evidence)} {words}"
-    is_full = all(group.stage is FunnelStage.CAPACITY for group in others)
-    rest = f"no other node{evidence.node_scope_text} {'has room' if is_full else 'can take it'}"
-    return f"{named_or_counted(nodes, evidence)} {words}, and {rest}"
+    other_groups = only_nodes(funnel.groups, usable.difference(nodes))
+    if not other_groups:
+        return f"{all_left(evidence)} {problem}"
+    are_others_full = all(group.stage is FunnelStage.CAPACITY for group in other_groups)
+    return (
+        f"{named_or_counted(nodes, evidence)} {problem}, "
+        f"and no other node{evidence.node_scope_text} "
+        f"{'has room' if are_others_full else 'can take it'}"
+    )
 
 
-_SOLVES_ITSELF: Final = (Situation.PREEMPTION_WILL_HELP, Situation.WAITING_FOR_TERMINATING)
+_SELF_RESOLVING_SITUATIONS: Final = (
+    Situation.PREEMPTION_WILL_HELP,
+    Situation.WAITING_FOR_TERMINATING,
+)
+"""The situations in which the pod gets room by waiting, and so needs no unavailable node."""
+_MAX_NAMED_NODES: Final = 2
 
 
 class State(enum.Enum):
@@ -62,29 +80,34 @@ def unavailable_nodes(evidence: Evidence) -> list[str]:
     A node counts if the pod would fit there once the node is available. If every node that the pod
     may use is unavailable, they all count, even those that the pod would not fit.
     """
-    left = evidence.left
-    nodes = [node for group in left if group.stage is FunnelStage.STATE for node in group.nodes]
-    if all(group.stage is FunnelStage.STATE for group in left):
+    usable_groups = evidence.left
+    nodes = [
+        node for group in usable_groups if group.stage is FunnelStage.STATE for node in group.nodes
+    ]
+    if all(group.stage is FunnelStage.STATE for group in usable_groups):
         return nodes
-    return [] if evidence.situation in _SOLVES_ITSELF else nodes
+    return [] if evidence.situation in _SELF_RESOLVING_SITUATIONS else nodes
 
 
 def nodes_in(state: State, evidence: Evidence) -> tuple[str, ...]:
     """Return the nodes that keep the pod waiting by being in this state, such as CORDONED."""
-    return tuple(n for n in unavailable_nodes(evidence) if _state_of(n, evidence) is state)
+    return tuple(node for node in unavailable_nodes(evidence) if _state_of(node, evidence) is state)
 
 
 def taint_keys(name: str, evidence: Evidence) -> list[str]:
     """Return the keys of the node's taints that the pod does not tolerate."""
-    return [c.key for c in evidence.causes.by_node[name] if isinstance(c, UntoleratedTaint)]
+    return [
+        cause.key for cause in evidence.causes.by_node[name] if isinstance(cause, UntoleratedTaint)
+    ]
 
 
 def _state_of(name: str, evidence: Evidence) -> State | None:
-    """Return the main reason why the node is unavailable."""
+    """Return the main reason why the named node is unavailable; None if it is no known `State`."""
     keys = taint_keys(name, evidence)
     troubles = TROUBLES.keys() & keys
     if not LEAVING.keys().isdisjoint(keys):
         return State.LEAVING
+    # These two taints are to be expected on a node that is starting or lacks its network plugin.
     if troubles <= {NOT_READY, "node.kubernetes.io/network-unavailable"}:
         if any(map(is_startup_taint, keys)):
             return State.STARTING
@@ -98,13 +121,21 @@ def _state_of(name: str, evidence: Evidence) -> State | None:
 
 def condition_of(node: Node, kind: str) -> NodeCondition | None:
     """Return the node's condition of this type; None if it has none."""
-    return next((each for each in node.status.conditions if each.type == kind), None)
+    return next((condition for condition in node.status.conditions if condition.type == kind), None)
 
 
 def node_age(nodes: Sequence[str], evidence: Evidence) -> int | None:
     """Return the seconds since the newest of the nodes joined; None if that is unknown."""
     created = [evidence.cluster.nodes[name].node.metadata.creation_timestamp for name in nodes]
     return evidence.seconds_since(max(filter(None, created), default=None))
+
+
+def _takes_pod_once_available(node: str, evidence: Evidence) -> bool:
+    """Return whether an unavailable node would take the pod after its recovery."""
+    if node in evidence.what_if.recoverable:
+        return True
+    # The stages after STATE are further obstacles, such as a lack of capacity.
+    return max(map(stage_of, evidence.causes.by_node[node])) is FunnelStage.STATE
 
 
 class NodeStateDiagnosis(Diagnosis):
@@ -122,22 +153,23 @@ class NodeStateDiagnosis(Diagnosis):
         return inflect(len(self.nodes), singular, plural)
 
     def node_state(self, evidence: Evidence) -> str:
-        """Return what the nodes are, such as "cordoned"."""
+        """Return the state of the nodes as the words after "is" or "are", such as "cordoned"."""
         raise NotImplementedError
 
     def state_rows(self, evidence: Evidence) -> Iterable[Row]:
-        """Yield what shows that the nodes are in this state."""
+        """Yield the facts that show that the nodes are in this state, such as their taint."""
         return ()
 
     def recovery(self, evidence: Evidence) -> str:
-        """Return what ends the state, such as "n1 is uncordoned"; empty if it does not pass."""
+        """Return the event that ends the state, such as "n1 is uncordoned"; "" if none is due."""
         return ""
 
     def reason(self, evidence: Evidence) -> str:
-        words = f"{self.agree('is', 'are')} {self.node_state(evidence)}"
-        return clause_on(self.nodes, words, evidence)
+        problem = f"{self.agree('is', 'are')} {self.node_state(evidence)}"
+        return clause_on(self.nodes, problem, evidence)
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
+        # If a volume ties the pod to these nodes, that explains why no other node will do.
         if cause := next(iter(evidence.causes.all(VolumeOutOfReach)), None):
             yield place_row(VolumeLocation.of(cause, evidence.snapshot), cause.claim, evidence)
         yield from self.state_rows(evidence)
@@ -145,18 +177,16 @@ class NodeStateDiagnosis(Diagnosis):
         yield from use_rows(evidence)
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
-        found = super().outlook(evidence)
+        outlook = super().outlook(evidence)
         event = self.recovery(evidence)
-        is_enough = any(
-            node in evidence.what_if.recoverable
-            or max(map(stage_of, evidence.causes.by_node[node])) is FunnelStage.STATE
-            for node in self.nodes
-        )
-        return waiting_outlook(event) if found == STAYS and event and is_enough else found
+        would_recovery_help = any(_takes_pod_once_available(node, evidence) for node in self.nodes)
+        if outlook == STAYS and event and would_recovery_help:
+            return waiting_outlook(event)
+        return outlook
 
     @property
     def any_node(self) -> str:
-        """The subject of an event on any of the nodes: "n1 or n2", or "one of the 5 nodes"."""
-        if self.nodes[2:]:
+        """Words for any one of the nodes, such as "n1 or n2" or "one of the 5 nodes"."""
+        if len(self.nodes) > _MAX_NAMED_NODES:
             return f"one of the {len(self.nodes)} nodes"
         return join_few_names(self.nodes, "or")

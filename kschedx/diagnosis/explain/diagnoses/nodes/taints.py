@@ -1,7 +1,15 @@
-"""The diagnoses for permanent taints that keep a pod off the nodes."""
+"""Diagnoses for a pod that permanent taints keep off the nodes that would otherwise suit it.
+
+For example, the pod selects the GPU pool but does not tolerate its taint. Temporary taints, such as
+not-ready, are covered by `unavailable.py`.
+
+`evidence` holds the result of replaying the scheduler for the pod. `evidence.funnel` groups the
+nodes by the main cause for which each rejects the pod: `left` has the nodes that come closest, and
+`excluded` those that fail an earlier check, such as the nodeSelector. Each `recognize` returns None
+unless its diagnosis applies.
+"""
 
 from collections.abc import Iterator
-from itertools import islice, product
 from typing import Final, Self
 
 from kschedx.base.similar import likely_intended_name
@@ -26,24 +34,34 @@ from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.ecosystem.node_kinds import RESTRICTIONS
 from kschedx.model.ecosystem.taints import CONTROL_PLANE, FARGATE, FARGATE_OPT_OUT, purpose_of
 from kschedx.replay.engine.causes.optional import TOO_FEW_DEVICES
-from kschedx.replay.engine.causes.placement import NodeAffinityMismatch, UntoleratedTaint
+from kschedx.replay.engine.causes.placement import (
+    FailedRequirement,
+    NodeAffinityMismatch,
+    UntoleratedTaint,
+)
 from kschedx.replay.engine.causes.room import InsufficientResource
 from kschedx.replay.engine.traces import AlikeNodes
 
 _MAX_TAINT_ROWS: Final = 3
-_EMPTY: Final = '""'
+_EMPTY_VALUE: Final = '""'
+"""How a message shows an empty value or effect."""
 
 
 def tainted_nodes(evidence: Evidence) -> dict[Taint, list[NodeView]]:
     """Map each taint that the pod does not tolerate to the nodes that have it."""
     traces = evidence.attempt.grouped
     nodes = evidence.cluster.nodes
-    groups: dict[Taint, list[AlikeNodes]] = {}
+    groups_by_taint: dict[Taint, list[AlikeNodes]] = {}
     for group in traces.alike:
         for cause in group.example.causes:
             if isinstance(cause, UntoleratedTaint):
-                groups.setdefault(Taint(cause.key, cause.value, cause.effect), []).append(group)
-    return {taint: [nodes[n] for n in traces.nodes_in(alike)] for taint, alike in groups.items()}
+                groups_by_taint.setdefault(Taint(cause.key, cause.value, cause.effect), []).append(
+                    group
+                )
+    return {
+        taint: [nodes[name] for name in traces.nodes_in(groups)]
+        for taint, groups in groups_by_taint.items()
+    }
 
 
 def left_by_taint(evidence: Evidence) -> list[tuple[Taint, RejectionGroup]]:
@@ -61,80 +79,113 @@ def left_by_taint(evidence: Evidence) -> list[tuple[Taint, RejectionGroup]]:
 
 
 def _reserved_for(taint: Taint) -> str:
+    """Return for whom a well-known taint reserves a node, such as "system pods"; or ""."""
     purpose = purpose_of(taint.key, taint.value)
     return purpose.reserved_for if purpose is not None else ""
 
 
-def _taint_rows(evidence: Evidence, which: str = "") -> Iterator[Row]:
+def _taint_rows(evidence: Evidence, after_nodes: str = "") -> Iterator[Row]:
     """Yield the taints with their nodes and their purpose, and a toleration that almost matches.
 
-    `which` follows the nodes.
+    `after_nodes` is a clause to put after the nodes, such as ", which it selects by pool=gpu".
     """
-    pairs = left_by_taint(evidence)
-    for taint, group in pairs[:_MAX_TAINT_ROWS]:
+    taint_groups = left_by_taint(evidence)
+    for taint, group in taint_groups[:_MAX_TAINT_ROWS]:
         nodes = named_or_counted(group.nodes, evidence)
         name = f"taint {taint}" if _has_one_taint(group) else f"taints with the key {taint.key}"
-        more = f"{which}{_purpose(taint, group)}"
-        # Of a single ordinary taint on a single node, the verdict has said all but the effect.
-        is_single = len(pairs) == len(group.nodes) == 1 and taint.key not in CONTROL_PLANE
-        is_said = is_single and _has_one_taint(group) and not more
-        yield Row(Label.FOUND, f"{name} on {nodes}{more}", is_detail=is_said)
-    if rest := sum(len(group.nodes) for _, group in pairs[_MAX_TAINT_ROWS:]):
+        suffix = f"{after_nodes}{_purpose_suffix(taint, group)}"
+        # For one ordinary taint on one node, the headline has already said all but the effect.
+        is_single = len(taint_groups) == len(group.nodes) == 1 and taint.key not in CONTROL_PLANE
+        repeats_headline = is_single and _has_one_taint(group) and not suffix
+        yield Row(Label.FOUND, f"{name} on {nodes}{suffix}", is_detail=repeats_headline)
+    if rest := sum(len(group.nodes) for _, group in taint_groups[_MAX_TAINT_ROWS:]):
         yield Row(Label.FOUND, f"other taints on {format_count(rest, 'more node')}")
     if miss := near_miss(evidence):
-        yield Row(Label.WHY, miss[1])
+        _, explanation = miss
+        yield Row(Label.WHY, explanation)
 
 
 def _has_one_taint(group: RejectionGroup) -> bool:
+    """Return whether all nodes of the group have the same taint, and not only the same key."""
     return len({cause.subject() for cause in group.causes.values()}) == 1
 
 
-def _purpose(taint: Taint, group: RejectionGroup) -> str:
+def _purpose_suffix(taint: Taint, group: RejectionGroup) -> str:
     """Return words such as " (reserved for system pods)"; empty if they would add nothing."""
     purpose = purpose_of(taint.key, taint.value) if _has_one_taint(group) else None
     if purpose is None or taint.key in CONTROL_PLANE or purpose.kind == taint.value:
         return ""
-    return (
-        f" (reserved for {purpose.reserved_for})" if purpose.reserved_for else f" ({purpose.kind})"
-    )
+    if purpose.reserved_for:
+        return f" (reserved for {purpose.reserved_for})"
+    return f" ({purpose.kind})"
 
 
-def _untolerated(evidence: Evidence) -> str:
-    """Return the words after "has" for the taints on the pod's nodes. A single one is named."""
-    (taint, group), *others = left_by_taint(evidence)
-    if others or not _has_one_taint(group):
+def _describe_untolerated_taint(evidence: Evidence) -> str:
+    """Return the object of the sentence "the nodes have ...". A single taint is named."""
+    taint_groups = left_by_taint(evidence)
+    taint, group = taint_groups[0]
+    if len(taint_groups) > 1 or not _has_one_taint(group):
         return "a taint that it does not tolerate"
     if taint.key in CONTROL_PLANE:
         return "the control-plane taint, which it does not tolerate"
-    return f"the taint {taint.key}{taint.value and f'={taint.value}'}, which it does not tolerate"
+    name = f"{taint.key}={taint.value}" if taint.value else taint.key
+    return f"the taint {name}, which it does not tolerate"
 
 
 def near_miss(evidence: Evidence) -> tuple[MeantTaint | MeantValue | None, str] | None:
-    """Return the correction of a toleration or a taint that almost match, and a clause on it."""
+    """Look for a toleration that almost matches a taint; return None if there is none.
+
+    The result is (correction, explanation). The correction is a `MeantTaint` if the taint seems to
+    be misspelt, and a `MeantValue` if the toleration does. It is None if the differing field is
+    empty on one side, so that there is no word to replace.
+    """
     for taint, _ in left_by_taint(evidence):
-        if meant := MeantTaint.of(taint, evidence.pod.spec, evidence.cluster):
-            return meant, f"it tolerates {meant.right}, which is spelt differently"
-    for taint, index, field in near_tolerations(evidence):
-        toleration = evidence.pod.spec.tolerations[index]
-        ours = getattr(toleration, field)
-        theirs = getattr(taint, field)
-        place = f"tolerations/{index}/(key|effect|value)"
-        change = MeantValue(f"toleration's {field}", ours, theirs, place=place)
-        if field == "key":
-            return change, f"it tolerates {ours}, not {theirs}"
-        has = f"has the {field} {ours or _EMPTY}, not {theirs or _EMPTY}"
-        return change if ours and theirs else None, f"its toleration for {toleration.key} {has}"
-    return None
+        if taint_correction := MeantTaint.of(taint, evidence.pod.spec, evidence.cluster):
+            right = taint_correction.right
+            return taint_correction, f"it tolerates {right}, which is spelt differently"
+
+    closest = next(near_tolerations(evidence), None)
+    if closest is None:
+        return None
+    taint, index, field = closest
+    toleration = evidence.pod.spec.tolerations[index]
+    in_toleration = getattr(toleration, field)
+    in_taint = getattr(taint, field)
+    place = f"tolerations/{index}/(key|effect|value)"
+    correction = MeantValue(f"toleration's {field}", in_toleration, in_taint, place=place)
+    if field == "key":
+        return correction, f"it tolerates {in_toleration}, not {in_taint}"
+    explanation = (
+        f"its toleration for {toleration.key} has the {field} {in_toleration or _EMPTY_VALUE}, "
+        f"not {in_taint or _EMPTY_VALUE}"
+    )
+    if not in_toleration or not in_taint:
+        return None, explanation
+    return correction, explanation
+
+
+def _toleration_typos(evidence: Evidence) -> Iterator[MeantValue]:
+    """Yield the correction of a toleration that almost matches a taint, if there is one."""
+    if miss := near_miss(evidence):
+        correction, _ = miss
+        if isinstance(correction, MeantValue):
+            yield correction
 
 
 def near_tolerations(evidence: Evidence) -> Iterator[tuple[Taint, int, str]]:
-    """Yield each taint that a toleration almost matches, its index and the field that differs."""
-    pairs = product(left_by_taint(evidence), enumerate(evidence.pod.spec.tolerations))
-    for (taint, _), (index, toleration) in pairs:
-        if toleration.key == taint.key:
-            yield taint, index, "effect" if toleration.effect not in ("", taint.effect) else "value"
-        elif likely_intended_name(toleration.key, [taint.key]):
-            yield taint, index, "key"
+    """Yield (taint, index, field) for each toleration that almost matches a taint.
+
+    `index` is the toleration's position in the pod. `field` is "key", "effect" or "value",
+    whichever differs.
+    """
+    for taint, _ in left_by_taint(evidence):
+        for index, toleration in enumerate(evidence.pod.spec.tolerations):
+            if toleration.key == taint.key:
+                # The taint is not tolerated, so if the effect matches, the value must differ.
+                has_other_effect = toleration.effect not in ("", taint.effect)
+                yield taint, index, "effect" if has_other_effect else "value"
+            elif likely_intended_name(toleration.key, [taint.key]):
+                yield taint, index, "key"
 
 
 class FargateOnly(Diagnosis):
@@ -152,13 +203,14 @@ class FargateOnly(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        pairs = left_by_taint(evidence)
-        only = pairs and all((taint.key, taint.value) == FARGATE for taint, _ in pairs)
-        return cls() if only and not evidence.funnel.excluded else None
+        taints = [taint for taint, _ in left_by_taint(evidence)]
+        if not taints or evidence.funnel.excluded:
+            return None
+        return cls() if all((taint.key, taint.value) == FARGATE for taint in taints) else None
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        if code := next(unsupported_by_fargate(evidence), ""):
-            yield Row(Label.WHY, f"a profile would not help: {RESTRICTIONS[code].cause}")
+        if restriction := next(unsupported_by_fargate(evidence), ""):
+            yield Row(Label.WHY, f"a profile would not help: {RESTRICTIONS[restriction].cause}")
         elif opts_out(evidence.pod):
             yield Row(Label.WHY, f"it opts out with the annotation {': '.join(FARGATE_OPT_OUT)}")
         elif evidence.pod.metadata.uid:
@@ -166,7 +218,8 @@ class FargateOnly(Diagnosis):
             yield Row(Label.WHY, text)
 
     def repair(self, evidence: Evidence) -> None:
-        return None  # the pod gets a node of its own
+        # A Fargate pod gets a node of its own, so the existing nodes can hide no second cause.
+        return None
 
 
 def opts_out(pod: Pod) -> bool:
@@ -191,12 +244,12 @@ class ControlPlaneOnly(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        pairs = () if evidence.funnel.excluded else left_by_taint(evidence)
-        if not pairs or any(taint.key not in CONTROL_PLANE for taint, _ in pairs):
+        if evidence.funnel.excluded:
             return None
-        return cls(
-            evidence.funnel.remaining_nodes, str(pairs[0][0]), is_openshift(evidence.snapshot)
-        )
+        taints = [taint for taint, _ in left_by_taint(evidence)]
+        if not taints or any(taint.key not in CONTROL_PLANE for taint in taints):
+            return None
+        return cls(evidence.funnel.remaining_nodes, str(taints[0]), is_openshift(evidence.snapshot))
 
     def reason(self, evidence: Evidence) -> str:
         if len(self.nodes) == 1:
@@ -207,7 +260,8 @@ class ControlPlaneOnly(Diagnosis):
         return _taint_rows(evidence)
 
 
-_DEVICES = "suitable devices"
+_WANTS_DEVICES = "suitable devices"
+"""The value of `SelectedNodesTainted.wanted` for a pod that claims devices through DRA."""
 
 
 class SelectedNodesTainted(Diagnosis):
@@ -227,60 +281,68 @@ class SelectedNodesTainted(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        pairs = left_by_taint(evidence)
-        taints = tuple(str(taint) for taint, _ in pairs)
-        excluded = evidence.funnel.excluded if pairs else ()
-        only_control_plane = all(taint.key in CONTROL_PLANE for taint, _ in pairs)
-        for group in reversed(excluded):
+        taint_groups = left_by_taint(evidence)
+        if not taint_groups:
+            return None
+        taints = tuple(str(taint) for taint, _ in taint_groups)
+        only_control_plane = all(taint.key in CONTROL_PLANE for taint, _ in taint_groups)
+        # Find out what the other nodes lack. The last groups are those that pass the most checks.
+        for group in reversed(evidence.funnel.excluded):
             match group.cause:
                 case InsufficientResource(resource=resource):
                     if resource in (CPU, MEMORY, EPHEMERAL_STORAGE) or only_control_plane:
-                        return None  # then the other nodes should have the resource
+                        # The other nodes should have this resource, so the taint is not to blame.
+                        return None
                     return cls(resource, by_label=False, taints=taints)
-                case other if (
-                    isinstance(other, TOO_FEW_DEVICES.if_loaded) and not only_control_plane
+                case cause if (
+                    isinstance(cause, TOO_FEW_DEVICES.if_loaded) and not only_control_plane
                 ):
-                    return cls(_DEVICES, by_label=False, taints=taints)
-                case NodeAffinityMismatch(failed=(first, *_), alternatives=0 | 1):
-                    return cls(describe_requirement(first), by_label=True, taints=taints)
+                    return cls(_WANTS_DEVICES, by_label=False, taints=taints)
+                case NodeAffinityMismatch(failed=(first_rule, *_), alternatives=0 | 1):
+                    return cls(describe_requirement(first_rule), by_label=True, taints=taints)
         return None
 
     def reason(self, evidence: Evidence) -> str:
-        count = len(evidence.funnel.remaining_nodes)
-        nodes = inflect(count, "the only node", "the nodes")
-        which = "that it selects" if self.by_label else f"with {self.wanted}"
-        if self.by_label and (
-            pools := evidence.target_pools.describe_nodes(evidence.funnel.remaining_nodes)
-        ):
-            which = f"of {pools}"
-        return f"{nodes} {which} {inflect(count, 'has', 'have')} {_untolerated(evidence)}"
+        nodes = evidence.funnel.remaining_nodes
+        if not self.by_label:
+            qualifier = f"with {self.wanted}"
+        elif pools := evidence.target_pools.describe_nodes(nodes):
+            qualifier = f"of {pools}"
+        else:
+            qualifier = "that it selects"
+        subject = inflect(len(nodes), "the only node", "the nodes")
+        verb = inflect(len(nodes), "has", "have")
+        return f"{subject} {qualifier} {verb} {_describe_untolerated_taint(evidence)}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        causes = (group.cause for group in reversed(evidence.funnel.excluded))
-        pairs = left_by_taint(evidence)
-        which = ""
+        after_nodes = ""
         if self.by_label:
-            failed = (each.failed for each in causes if isinstance(each, NodeAffinityMismatch))
-            rules = (rule for rules in failed for rule in rules)
-            yield rule_row(islice(rules, 1), evidence.pod.spec).as_detail()
-            which = f", which it selects by {self.wanted}"
-        elif self.wanted == _DEVICES:
+            failed_rules: list[FailedRequirement] = []
+            for group in reversed(evidence.funnel.excluded):
+                if isinstance(group.cause, NodeAffinityMismatch):
+                    failed_rules.extend(group.cause.failed)
+            yield rule_row(failed_rules[:1], evidence.pod.spec).as_detail()
+            after_nodes = f", which it selects by {self.wanted}"
+        elif self.wanted == _WANTS_DEVICES:
             yield Row(Label.NEEDS, "devices, through a claim")
         else:
             yield needs_row(self.wanted, evidence)
-        taints = [str(taint) if _has_one_taint(group) else taint.key for taint, group in pairs]
-        # For a single taint, the verdict and the Found row have said this.
+
+        taints = [
+            str(taint) if _has_one_taint(group) else taint.key
+            for taint, group in left_by_taint(evidence)
+        ]
+        # For a single taint, the headline and the Found row already say this.
         text = f"a toleration for {join_few_names(taints, 'or')}"
         yield Row(Label.NEEDS, text, is_detail=len(taints) == 1)
-        yield from _taint_rows(evidence, which)
+        yield from _taint_rows(evidence, after_nodes)
 
     def meant_values(self, evidence: Evidence) -> Iterator[MeantValue]:
-        if (miss := near_miss(evidence)) and isinstance(miss[0], MeantValue):
-            yield miss[0]
+        return _toleration_typos(evidence)
 
 
 _SYSTEM_PRIORITY: Final = 2_000_000_000
-"""The lowest priority that is reserved for system pods."""
+"""The priority of system-cluster-critical, the lower of the two built-in PriorityClasses."""
 
 
 class AllTainted(Diagnosis):
@@ -298,18 +360,19 @@ class AllTainted(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        pairs = left_by_taint(evidence)
-        if not pairs or any(
-            group.stage is FunnelStage.HARDWARE for group in evidence.funnel.excluded
-        ):
+        taint_groups = left_by_taint(evidence)
+        if not taint_groups:
             return None
-        return cls(tuple(str(taint) for taint, _ in pairs))
+        if any(group.stage is FunnelStage.HARDWARE for group in evidence.funnel.excluded):
+            return None  # other nodes lack a resource or device, which a later diagnosis explains
+        return cls(tuple(str(taint) for taint, _ in taint_groups))
 
     def reason(self, evidence: Evidence) -> str:
-        which = f"every node{evidence.node_scope_text}"
         if len(evidence.funnel.remaining_nodes) == 1:
-            which = all_left(evidence)
-        return f"{which} has {_untolerated(evidence)}"
+            subject = all_left(evidence)
+        else:
+            subject = f"every node{evidence.node_scope_text}"
+        return f"{subject} has {_describe_untolerated_taint(evidence)}"
 
     def shared_reason(self, evidence: Evidence) -> str:
         keys = dict.fromkeys(taint.key for taint, _ in left_by_taint(evidence))
@@ -324,12 +387,12 @@ class AllTainted(Diagnosis):
         pod = evidence.pod
         for cause in dict.fromkeys(evidence.causes.examples(UntoleratedTaint)):
             taint = Taint(cause.key, cause.value, cause.effect)
-            tolerated = {
+            tolerated_effects = {
                 toleration.effect
                 for toleration in pod.spec.tolerations
                 if toleration.key == taint.key
             }
-            if effects := sorted(tolerated - {"", taint.effect}):
+            if effects := sorted(tolerated_effects - {"", taint.effect}):
                 nodes = tainted_nodes(evidence)[taint]
                 yield make_remark(
                     "tolerated-with-other-effect",
@@ -350,5 +413,4 @@ class AllTainted(Diagnosis):
                 )
 
     def meant_values(self, evidence: Evidence) -> Iterator[MeantValue]:
-        if (miss := near_miss(evidence)) and isinstance(miss[0], MeantValue):
-            yield miss[0]
+        return _toleration_typos(evidence)

@@ -1,4 +1,13 @@
-"""The diagnoses for nodes that are unhealthy, cordoned, leaving, or still wait for an agent."""
+"""Diagnoses for a pod that waits for nodes that are cordoned, unhealthy, leaving or starting.
+
+An example is the headline "n1 is cordoned, and no other node has room". The base class
+`NodeStateDiagnosis` builds the answer from three methods: `node_state` gives the words after "n1
+is", `state_rows` the facts that show the state, and `recovery` the event that ends it. Each
+`recognize` returns None unless its diagnosis applies.
+
+A `Need` is something that the pod waits for, such as the removal of a taint. Its `Actor` is the
+component that should provide it, such as a network plugin, with the state of that component's pod.
+"""
 
 from collections.abc import Iterator, Sequence
 from typing import Self
@@ -68,26 +77,41 @@ class DrainHeldUp(NodeStateDiagnosis):
         cordoned = nodes_in(State.CORDONED, evidence) if budgets else ()
         if not cordoned:
             return None
-        closed = {key: each for key, each in budgets.items() if not each.status.disruptions_allowed}
-        index = BudgetIndex(closed)
-        found = list[Self]()
+        exhausted_budgets = BudgetIndex(
+            {
+                key: budget
+                for key, budget in budgets.items()
+                if not budget.status.disruptions_allowed
+            }
+        )
+        candidates: list[Self] = []
         for node in cordoned:
-            pods = [
-                view.pod
-                for view in evidence.cluster.nodes[node].pods
-                if not is_one_per_node(view.pod) and not view.terminating
-            ]
-            if pods and all(map(index.of, pods)):
-                budgets_of_pod = index.of(evidence.pod)
-                budget = min(
-                    (k for pod in pods for k in index.of(pod)),
-                    key=lambda k: k not in budgets_of_pod,
-                )
-                held = tuple(pod.key for pod in pods if budget in index.of(pod))
-                found.append(cls((node,), budget, held, budget in budgets_of_pod))
+            if candidate := cls._of_node(node, exhausted_budgets, evidence):
+                candidates.append(candidate)
         # Another workload's budget is beside the point if a node without one would do as well.
-        are_all_held = len(found) == len(cordoned)
-        return next((each for each in found if each.waits_for_pod or are_all_held), None)
+        are_all_held_up = len(candidates) == len(cordoned)
+        for candidate in candidates:
+            if candidate.waits_for_pod or are_all_held_up:
+                return candidate
+        return None
+
+    @classmethod
+    def _of_node(cls, node: str, exhausted_budgets: BudgetIndex, evidence: Evidence) -> Self | None:
+        """Return the diagnosis if a budget protects each pod that the node's drain must evict."""
+        # A drain does not evict the pods that belong to the node, such as those of DaemonSets.
+        pods = [
+            view.pod
+            for view in evidence.cluster.nodes[node].pods
+            if not is_one_per_node(view.pod) and not view.terminating
+        ]
+        if not pods or not all(exhausted_budgets.of(pod) for pod in pods):
+            return None
+        # Prefer a budget that also covers the Pending pod, because that is a deadlock.
+        budgets_of_pending_pod = exhausted_budgets.of(evidence.pod)
+        blocking_budgets = [key for pod in pods for key in exhausted_budgets.of(pod)]
+        budget = min(blocking_budgets, key=lambda key: key not in budgets_of_pending_pod)
+        protected_pods = tuple(pod.key for pod in pods if budget in exhausted_budgets.of(pod))
+        return cls((node,), budget, protected_pods, budget in budgets_of_pending_pod)
 
     def node_state(self, evidence: Evidence) -> str:
         return f"cordoned, and budget {evidence.name(self.budget)} would hold up a drain"
@@ -122,14 +146,19 @@ class UnhealthyNodes(NodeStateDiagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        keys = {n: taint_keys(n, evidence) for n in nodes_in(State.UNHEALTHY, evidence)}
-        for key, trouble in TROUBLES.items() if keys else ():
-            if nodes := tuple(node for node, node_keys in keys.items() if key in node_keys):
-                found = condition_of(evidence.cluster.nodes[nodes[0]].node, trouble.condition)
-                if found is None:
-                    return cls(nodes, key, "", None)
-                seconds = evidence.seconds_since(found.last_transition_time)
-                return cls(nodes, key, f"{found.type}={found.status}", seconds)
+        unhealthy = nodes_in(State.UNHEALTHY, evidence)
+        if not unhealthy:
+            return None
+        keys_by_node = {node: taint_keys(node, evidence) for node in unhealthy}
+        for key, trouble in TROUBLES.items():  # the most severe problem comes first
+            nodes = tuple(node for node, keys in keys_by_node.items() if key in keys)
+            if not nodes:
+                continue
+            condition = condition_of(evidence.cluster.nodes[nodes[0]].node, trouble.condition)
+            if condition is None:
+                return cls(nodes, key, "", None)
+            seconds = evidence.seconds_since(condition.last_transition_time)
+            return cls(nodes, key, f"{condition.type}={condition.status}", seconds)
         return None
 
     def is_new(self, evidence: Evidence) -> bool:
@@ -144,8 +173,9 @@ class UnhealthyNodes(NodeStateDiagnosis):
         return f"it needs nodes that are {TROUBLES[self.key].words}"
 
     def state_rows(self, evidence: Evidence) -> Iterator[Row]:
-        least = "" if evidence.snapshot.taken_at else "at least "
-        since = f" for {least}{format_duration(self.seconds)}" if self.seconds else ""
+        # If the time of the snapshot is not known, `seconds` is only a lower bound.
+        bound = "" if evidence.snapshot.taken_at else "at least "
+        since = f" for {bound}{format_duration(self.seconds)}" if self.seconds else ""
         example = self.agree("", f", for example on {self.nodes[0]}")
         if self.condition:
             yield Row(Label.FOUND, f"condition {self.condition}{since}{example}")
@@ -157,7 +187,7 @@ class UnhealthyNodes(NodeStateDiagnosis):
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
         for taint, nodes in tainted_nodes(evidence).items():
-            if removal := _removal(taint, nodes):
+            if removal := _describe_who_removes(taint, nodes):
                 yield make_remark(
                     "taint-of-condition",
                     f"{removal}; a toleration would put the pod on a node that does not work",
@@ -169,13 +199,15 @@ class UnhealthyNodes(NodeStateDiagnosis):
                 )
 
 
-def _removal(taint: Taint, nodes: Sequence[NodeView]) -> str:
+def _describe_who_removes(taint: Taint, nodes: Sequence[NodeView]) -> str:
     """Say who will remove a temporary taint, such as not-ready; return "" for other taints."""
     if taint.key == UNINITIALIZED:
         return f"the cloud controller manager removes taint {taint} when it initializes the node"
-    if taint.key in TROUBLES and (kind := TROUBLES[taint.key].condition):
-        found = condition_of(nodes[0].node, kind)
-        reason = f" ({nodes[0].name} reports {found.reason})" if found and found.reason else ""
+    if taint.key in TROUBLES and (condition_type := TROUBLES[taint.key].condition):
+        condition = condition_of(nodes[0].node, condition_type)
+        reason = ""
+        if condition and condition.reason:
+            reason = f" ({nodes[0].name} reports {condition.reason})"
         return f"Kubernetes removes taint {taint}{reason} once the node has recovered"
     if not is_startup_taint(taint.key):
         return ""
@@ -199,8 +231,8 @@ class CordonedNodes(NodeStateDiagnosis):
 
     def state_rows(self, evidence: Evidence) -> Iterator[Row]:
         if all(is_dedicated_control_plane(node, evidence.cluster) for node in self.nodes):
-            are = self.agree("is a control-plane node", "are control-plane nodes")
-            yield Row(Label.NODES, f"{self.names} {are}")
+            role = self.agree("is a control-plane node", "are control-plane nodes")
+            yield Row(Label.NODES, f"{self.names} {role}")
 
     def recovery(self, evidence: Evidence) -> str:
         return f"{self.any_node} is uncordoned"
@@ -230,7 +262,7 @@ class LeavingNodes(NodeStateDiagnosis):
     def state_rows(self, evidence: Evidence) -> Iterator[Row]:
         for key in self.keys:
             nodes = [node for node in self.nodes if key in taint_keys(node, evidence)]
-            where = f" on {named_or_counted(nodes, evidence)}" if self.keys[1:] else ""
+            where = f" on {named_or_counted(nodes, evidence)}" if len(self.keys) > 1 else ""
             yield Row(Label.FOUND, f"taint {key}{where}: {LEAVING[key]}")
 
     def recovery(self, evidence: Evidence) -> str:
@@ -259,10 +291,14 @@ class NoNetworkPlugin(NodeStateDiagnosis):
         if not nodes:
             return None
         actor = evidence.actor(Need(NeedKind.NETWORK, "", nodes))
-        ready = any(node.node.readiness == "True" for node in evidence.cluster.nodes.values())
-        return cls(nodes, *actor.facts, bool(actor.pod) and ready)
+        agent_state, agent_pod = actor.facts
+        is_any_ready = any(
+            node.node.readiness == "True" for node in evidence.cluster.nodes.values()
+        )
+        return cls(nodes, agent_state, agent_pod, bool(actor.pod) and is_any_ready)
 
     def actor(self, evidence: Evidence) -> Actor:
+        """Return the network plugin of these nodes, and the state of its pod."""
         return evidence.actor(Need(NeedKind.NETWORK, "", self.nodes))
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
@@ -273,7 +309,11 @@ class NoNetworkPlugin(NodeStateDiagnosis):
         return evidence.pod.spec.host_network and NOT_READY in taint_keys(self.nodes[0], evidence)
 
     def may_install(self, evidence: Evidence) -> bool:
-        """Return whether the pod may be what installs the plugin, which has left no trace yet."""
+        """Return whether the Pending pod may itself be what installs the network plugin.
+
+        That is so if it belongs to the plugin, or if no plugin was found and the pod uses
+        hostNetwork.
+        """
         actor = self.actor(evidence)
         return actor.is_asker or (actor.program is None and self.needs_no_plugin(evidence))
 
@@ -320,11 +360,13 @@ class StartupTaint(NodeStateDiagnosis):
         starting = nodes_in(State.STARTING, evidence)
         if not starting:
             return None
-        keys = filter(is_startup_taint, taint_keys(starting[0], evidence))
-        key = min(keys, key=lambda each: each != UNINITIALIZED)  # other agents wait for this one
+        keys = [key for key in taint_keys(starting[0], evidence) if is_startup_taint(key)]
+        # The cloud provider's taint goes first, because other agents wait for its removal too.
+        key = UNINITIALIZED if UNINITIALIZED in keys else keys[0]
         nodes = tuple(node for node in starting if key in taint_keys(node, evidence))
         age = node_age(nodes, evidence)
-        return cls(nodes, key, *evidence.actor(Need(NeedKind.TAINT, key, nodes, age)).facts, age)
+        agent_state, agent_pod = evidence.actor(Need(NeedKind.TAINT, key, nodes, age)).facts
+        return cls(nodes, key, agent_state, agent_pod, age)
 
     @property
     def need(self) -> Need:
@@ -332,21 +374,27 @@ class StartupTaint(NodeStateDiagnosis):
 
     @property
     def is_absent(self) -> bool:
+        """Whether the cluster has no agent that would remove the taint."""
         return self.agent_state == ActorState.ABSENT
 
     def is_left_behind(self, evidence: Evidence) -> bool:
-        """Return whether the taint is overdue, and no workload has any link to its unknown key."""
+        """Return whether the taint seems to be left over from an agent that was uninstalled.
+
+        That is so if the taint is overdue, its key is not well known, and no workload is linked to
+        it by its name or by a toleration.
+        """
         return self.is_absent and not evidence.actor(self.need).known.name
 
     def source(self, evidence: Evidence) -> str:
-        """Return the setting from which new nodes get the taint."""
-        name = evidence.cluster.nodes[self.nodes[0]].labels.get(NODE_POOL)
-        if name is None:
+        """Name the setting that gives new nodes the taint, such as a field of a NodePool."""
+        pool_name = evidence.cluster.nodes[self.nodes[0]].labels.get(NODE_POOL)
+        if pool_name is None:
             return "the node pool"
-        pool = evidence.snapshot.get(NodePool, name)
-        permanent = pool.spec.template.spec.taints if pool is not None else ()
-        field = "taints" if any(taint.key == self.key for taint in permanent) else "startupTaints"
-        return f"spec.template.spec.{field} of NodePool {name}"
+        pool = evidence.snapshot.get(NodePool, pool_name)
+        permanent_taints = pool.spec.template.spec.taints if pool is not None else ()
+        is_permanent = any(taint.key == self.key for taint in permanent_taints)
+        field = "taints" if is_permanent else "startupTaints"
+        return f"spec.template.spec.{field} of NodePool {pool_name}"
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
         yield self.need
@@ -360,29 +408,32 @@ class StartupTaint(NodeStateDiagnosis):
     def reason(self, evidence: Evidence) -> str:
         if not self.is_left_behind(evidence):
             return super().reason(evidence)
-        taint = f"still {self.agree('has', 'have')} the startup taint {self.key}"
-        return clause_on(self.nodes, f"{taint}, whose agent was not found", evidence)
+        verb = self.agree("has", "have")
+        problem = f"still {verb} the startup taint {self.key}, whose agent was not found"
+        return clause_on(self.nodes, problem, evidence)
 
     def node_state(self, evidence: Evidence) -> str:
         agent = evidence.actor(self.need).name
-        absent = ", which has no pod" if self.need.overdue and self.is_absent else ""
-        return f"still waiting for {agent}{absent}"
+        suffix = ", which has no pod" if self.need.overdue and self.is_absent else ""
+        return f"still waiting for {agent}{suffix}"
 
     def state_rows(self, evidence: Evidence) -> Iterator[Row]:
         if self.is_left_behind(evidence):
             age = format_duration(self.node_age_seconds or 0)
-            which = self.agree("the node", "the newest of these nodes")
-            yield Row(Label.FOUND, f"{which} joined {age} ago")
+            newest_node = self.agree("the node", "the newest of these nodes")
+            yield Row(Label.FOUND, f"{newest_node} joined {age} ago")
             yield Row(
                 Label.FOUND, "no agent with a similar name, or with a toleration that names it"
             )
             return
         actor = evidence.actor(self.need)
-        until = "works there" if actor.known.per_node else "has initialized the node"
-        yield Row(Label.FOUND, f"taint {self.key}, which stays until {actor.name} {until}")
+        milestone = "works there" if actor.known.per_node else "has initialized the node"
+        yield Row(Label.FOUND, f"taint {self.key}, which stays until {actor.name} {milestone}")
         if self.node_age_seconds and not self.need.overdue:
-            which = self.agree(self.names, "the newest of these nodes")
-            yield Row(Label.NODES, f"{which} joined {format_duration(self.node_age_seconds)} ago")
+            newest_node = self.agree(self.names, "the newest of these nodes")
+            yield Row(
+                Label.NODES, f"{newest_node} joined {format_duration(self.node_age_seconds)} ago"
+            )
 
     def recovery(self, evidence: Evidence) -> str:
         return "" if self.need.overdue else f"the taint is removed from {self.any_node}"

@@ -1,4 +1,10 @@
-"""The scheduler's decision on a pod, and what it has recorded."""
+"""Shared helpers that show what the scheduler decides about a pod, in the replay and in reality.
+
+The *replay* is kschedx's own computation of the scheduler's decision, which is in
+`evidence.attempt`. The real scheduler *records* its decision in the pod's PodScheduled condition
+and in events. These functions turn both into the labelled rows of an answer, such as "Nodes: it
+fits all 3 nodes".
+"""
 
 from collections.abc import Iterator
 from typing import Final
@@ -17,7 +23,8 @@ from kschedx.model.ecosystem.event_phrases import KARPENTER_COMPONENTS
 from kschedx.model.ecosystem.schedulers import DEFAULT_NAME
 from kschedx.replay.engine.causes.cause import Cause
 
-_NODE_COUNTS: Final = lazy_compile(r"0/\d+ nodes are ")
+_NO_NODES_AVAILABLE: Final = lazy_compile(r"0/\d+ nodes are ")
+"""Matches the usual message, "0/3 nodes are available: ...", which the condition has too."""
 
 
 def early_causes(evidence: Evidence) -> tuple[Cause, ...]:
@@ -27,12 +34,12 @@ def early_causes(evidence: Evidence) -> tuple[Cause, ...]:
 
 
 def fitting_nodes(evidence: Evidence) -> str:
-    """Return the nodes that the pod fits, such as "all 3 nodes" or "n1 and n2"."""
+    """Return words for the nodes that the pod fits, such as "all 3 nodes" or "n1 and n2"."""
     attempt = evidence.attempt
     nodes = attempt.feasible or attempt.winners
-    if not 1 < len(nodes) == attempt.node_count:
-        return join_few_names(nodes)
-    return format_all_nodes(len(nodes))
+    if len(nodes) > 1 and len(nodes) == attempt.node_count:
+        return format_all_nodes(len(nodes))
+    return join_few_names(nodes)
 
 
 def fits_row(evidence: Evidence) -> Row:
@@ -41,28 +48,35 @@ def fits_row(evidence: Evidence) -> Row:
 
 
 def if_tried(evidence: Evidence, condition: str) -> Iterator[Row]:
-    """Yield what a try of a skipped pod would give, as in "without the gate, it would fit n1"."""
+    """Yield a row on what would happen if the scheduler tried a pod that it skips.
+
+    `condition` opens the sentence, as in "without the gate, it would fit n1". Nothing is yielded
+    if the result is not known.
+    """
     tried = evidence.if_tried
-    if tried is None or (tried.situation is Situation.NOT_CHECKED and not tried.attempt.winners):
+    if tried is None:
         return
     if tried.attempt.winners:
-        yield Row(
-            Label.NODES, f"{condition}, it would fit {fitting_nodes(tried)}", is_replayed=True
-        )
-    else:
+        text = f"{condition}, it would fit {fitting_nodes(tried)}"
+        yield Row(Label.NODES, text, is_replayed=True)
+    elif tried.situation is not Situation.NOT_CHECKED:
         text = f"{condition}, it stays Pending: {evidence.reason_if_tried}"
         yield Row(Label.THEN, text, is_replayed=True)
 
 
 def decision(evidence: Evidence) -> Need:
-    """Return the pod's need for its scheduler."""
+    """Return the `Need` that says that the pod waits for a decision of its scheduler.
+
+    The need has a waiting time, and so can become overdue, only if the scheduler has never tried
+    the pod.
+    """
     name = evidence.pod.spec.scheduler_name or DEFAULT_NAME
     is_untried = evidence.pod.condition("PodScheduled") is None
     return Need(NeedKind.DECISION, name, waited=evidence.waited_seconds if is_untried else None)
 
 
 def scheduler_pod(evidence: Evidence) -> Pod | None:
-    """Return the pod that shows the state of the pod's scheduler; None if none was found."""
+    """Return the pod that runs the Pending pod's scheduler; None if none was found."""
     return evidence.actor(decision(evidence)).pod
 
 
@@ -74,31 +88,39 @@ def event_rows(evidence: Evidence) -> Iterator[Row]:
     pod = evidence.pod
     calendar = evidence.cluster.calendar
     condition = pod.condition("PodScheduled")
+    condition_message = condition.message if condition else ""
     for event in events_of(evidence.snapshot, pod):
-        is_verdict = event.reason in ("FailedScheduling", "Unschedulable")
-        is_its_own = event.component == pod.spec.scheduler_name
-        is_new = event.text.rstrip(". \n") not in (condition.message if condition else "")
-        is_known = _NODE_COUNTS.match(event.text) or event.is_stale(calendar) or not is_new
-        if (
-            event.is_verbatim
-            and not is_known
-            and event.component not in KARPENTER_COMPONENTS
-            and (is_verdict or is_its_own)
-        ):
+        is_from_scheduler = (
+            event.reason in ("FailedScheduling", "Unschedulable")
+            or event.component == pod.spec.scheduler_name
+        )
+        # Karpenter sends FailedScheduling events too, but it is no scheduler.
+        if not is_from_scheduler or event.component in KARPENTER_COMPONENTS:
+            continue
+        if _NO_NODES_AVAILABLE.match(event.text) or event.text.rstrip(". \n") in condition_message:
+            continue
+        if event.is_verbatim and not event.is_stale(calendar):
             yield Row.of(Label.REPORTED, event.summary(calendar))
             return
 
 
 def recorded_origin(evidence: Evidence) -> Origin | None:
-    """Return the condition with the scheduler's message, or the event that it was rebuilt from."""
+    """Return the field that the scheduler's message was read from; None if the pod has none.
+
+    This is the PodScheduled condition, or a FailedScheduling event with the same text. If the input
+    lacks the condition, kschedx has rebuilt it from such an event.
+    """
     pod = evidence.pod
     condition = pod.condition("PodScheduled")
-    events = events_of(evidence.snapshot, pod, "FailedScheduling")
-    same = (event.source for event in events if condition and event.text == condition.message)
-    return next(same, Origin.of(pod, "status.conditions[PodScheduled]") if condition else None)
+    if condition is None:
+        return None
+    for event in events_of(evidence.snapshot, pod, "FailedScheduling"):
+        if event.text == condition.message:
+            return event.source
+    return Origin.of(pod, "status.conditions[PodScheduled]")
 
 
 def recorded_rows(evidence: Evidence) -> Iterator[Row]:
     """Yield the message that the scheduler has recorded for the pod, if there is one."""
-    if said := quoted_reason(evidence.pod):
-        yield Row(Label.REPORTED, said, source=recorded_origin(evidence))
+    if message := quoted_reason(evidence.pod):
+        yield Row(Label.REPORTED, message, source=recorded_origin(evidence))

@@ -1,7 +1,15 @@
-"""The diagnoses for a pod that fits a node in the replay, and is Pending all the same."""
+"""Diagnoses for a pod that should fit a node, but is Pending all the same.
+
+kschedx *replays* the scheduler: it computes what the real one would decide. Here that replay
+(`evidence.attempt`) finds a node. The diagnosis then depends on what the real scheduler has
+*recorded* in the pod's PodScheduled condition: a refusal that has long been untrue
+(`SchedulerOutdated`), another refusal (`SchedulerDisagrees`), or nothing for too long
+(`SchedulerSilent`). Otherwise the pod simply fits (`FitsNow`). Each `recognize` returns None unless
+its diagnosis applies.
+"""
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Final, Self
 
 from kschedx.base.lazy_regex import lazy_compile
@@ -25,6 +33,7 @@ from kschedx.diagnosis.explain.reported.agreement import parse_fit_error
 from kschedx.diagnosis.explain.reported.recorded import quoted_reason, recorded_message
 from kschedx.diagnosis.explain.situation import Situation
 from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.node import Node, NodeCondition
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import SELECTED_NODE
 from kschedx.model.cluster.clock import format_age
@@ -32,21 +41,27 @@ from kschedx.model.cluster.events import events_of, latest_event
 from kschedx.model.cluster.needs import GIVE_UP_SECONDS, RETRY_SECONDS, SCHEDULER_SECONDS, Need
 from kschedx.model.ecosystem.schedulers import DEFAULT_NAME
 
-_ERROR: Final = lazy_compile(r'Binding rejected|running \w+ plugin "|(Get|Post|Put|Patch) "http')
-"""Matches the start of an error.
+_SCHEDULER_ERROR: Final = lazy_compile(
+    r'Binding rejected|running \w+ plugin "|(Get|Post|Put|Patch) "http'
+)
+"""Matches the start of a scheduler's message that reports an error, not a lack of nodes.
 
-An event has the same reason for an error as for a lack of nodes.
+The text has to tell, because the scheduler's event has the same reason in both cases.
 """
 _NO_API_SERVER: Final = lazy_compile(
     r'(Get|Post|Put|Patch) "https://[^/"]+/api/v1/[^"]*": '
     r".*(dial tcp|connection re|connection lost|timeout|deadline exceeded|EOF)"
 )
+"""Matches an error that says that a request to the API server has got no answer."""
 
 
 def misses_pods(evidence: Evidence) -> bool:
-    """Return whether the scheduler's reasons are about other pods, of which some were not read."""
-    said = quoted_reason(evidence.pod)
-    return evidence.snapshot.lacks_pods and bool(re.search(ROOM_REASON, said))
+    """Return whether the scheduler blames other pods, and the input lacks some of the pods.
+
+    The replay may then see room where the cluster has none.
+    """
+    message = quoted_reason(evidence.pod)
+    return evidence.snapshot.lacks_pods and bool(re.search(ROOM_REASON, message))
 
 
 class SchedulerDisagrees(Diagnosis):
@@ -72,9 +87,12 @@ class SchedulerDisagrees(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
+        # With what-if changes, the replay is about another cluster than the recorded message.
         if evidence.situation is not Situation.FITS_NOW or evidence.snapshot.has_what_if_changes:
             return None
         recorded = evidence.recorded if quoted_reason(evidence.pod) else None
+        # A nominated pod still has the message from before its preemption. `batch` is set for a
+        # batch scheduler, such as Volcano.
         if recorded is None or evidence.attempt.by_nomination or evidence.attempt.batch is not None:
             return None
         accounted = sum(reason.nodes for reason in recorded.reasons)
@@ -88,14 +106,15 @@ class SchedulerDisagrees(Diagnosis):
         recorded = parse_fit_error(condition.message)
         if recorded is None or recorded.reasons is None or evidence.snapshot.has_what_if_changes:
             return
-        rejecting = sum(recorded.reasons.values())
-        message = (
-            "the pod may still be in the scheduler's queue, waiting for an event or its next "
-            "attempt; the API does not show the queue"
-        )
-        if rejecting < recorded.node_count:
+        accounted_for = sum(recorded.reasons.values())
+        if accounted_for >= recorded.node_count:
             message = (
-                f"the recorded message mentions only {rejecting} of "
+                "the pod may still be in the scheduler's queue, waiting for an event or its next "
+                "attempt; the API does not show the queue"
+            )
+        else:
+            message = (
+                f"the recorded message mentions only {accounted_for} of "
                 f"{format_count(recorded.node_count, 'node')}: "
                 "the scheduler's cache or its profile may differ from what was read"
             )
@@ -103,7 +122,7 @@ class SchedulerDisagrees(Diagnosis):
             "view-may-differ",
             message,
             recorded_node_count=recorded.node_count,
-            nodes_accounted_for=rejecting,
+            nodes_accounted_for=accounted_for,
         )
 
     def reason(self, evidence: Evidence) -> str:
@@ -124,25 +143,28 @@ class SchedulerDisagrees(Diagnosis):
     def shared_reason(self, evidence: Evidence) -> str:
         if misses_pods(evidence):
             return "pods that the input lacks may be in its way"
-        last = "failed with an error" if last_attempt_failed(evidence.pod) else "refused it"
-        return f"it fits now, but the scheduler last {last}"
+        result = "failed with an error" if last_attempt_failed(evidence.pod) else "refused it"
+        return f"it fits now, but the scheduler last {result}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         yield from recorded_rows(evidence)
         yield from event_rows(evidence)
-        recorded = self.recorded_node_count
-        now = evidence.attempt.node_count
+        recorded_count = self.recorded_node_count
+        actual_count = evidence.attempt.node_count
         if last_attempt_failed(evidence.pod):
             yield fits_row(evidence)
-        elif self.nodes_accounted_for < recorded:
-            covered = f"{self.nodes_accounted_for} of {format_count(recorded, 'node')}"
+        elif self.nodes_accounted_for < recorded_count:
+            covered = f"{self.nodes_accounted_for} of {format_count(recorded_count, 'node')}"
             yield Row(Label.NODES, f"the scheduler's message accounts for only {covered}")
-        elif recorded not in (0, now):
-            yield Row(Label.NODES, f"the scheduler counted {recorded}, and the input has {now}")
+        elif recorded_count not in (0, actual_count):
+            yield Row(
+                Label.NODES,
+                f"the scheduler counted {recorded_count}, and the input has {actual_count}",
+            )
         if misses_pods(evidence):
             yield Row(Label.UNSURE, "it would fit, if only the pods in the input counted")
         elif waited := waited_too_long(evidence):
-            yield _late_row(waited)
+            yield _long_wait_row(waited)
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
         yield decision(evidence)
@@ -154,13 +176,20 @@ class SchedulerDisagrees(Diagnosis):
 
 
 def waited_too_long(evidence: Evidence) -> int:
-    """Return for how long the pod and its nodes exist, if the scheduler has tried again; else 0."""
-    age = evidence.lasted(evidence.cluster.nodes[name].node for name in evidence.attempt.winners)
-    is_as_stored = evidence.snapshot.get(Pod, evidence.pod.key) is evidence.pod  # not "if tried"
-    return age if age is not None and age > RETRY_SECONDS and is_as_stored else 0
+    """Return the seconds that the pod has waited, if the scheduler must have retried it; else 0.
+
+    The time counts from when the pod and the nodes that the replay chooses for it all existed.
+    """
+    chosen_nodes = (evidence.cluster.nodes[name].node for name in evidence.attempt.winners)
+    seconds = evidence.lasted(chosen_nodes)
+    # A changed copy of the pod, such as one without its scheduling gate, has never waited.
+    is_real_pod = evidence.snapshot.get(Pod, evidence.pod.key) is evidence.pod
+    if seconds is not None and seconds > RETRY_SECONDS and is_real_pod:
+        return seconds
+    return 0
 
 
-def _late_row(seconds: int) -> Row:
+def _long_wait_row(seconds: int) -> Row:
     text = f"it has waited for {format_age(seconds)}, although the scheduler retries within 5m"
     return Row(Label.FOUND, text)
 
@@ -170,18 +199,22 @@ def last_attempt_failed(pod: Pod) -> bool:
     condition = pod.condition("PodScheduled")
     if condition is None:
         return False
-    return condition.reason == "SchedulerError" or _ERROR.match(condition.message) is not None
+    return (
+        condition.reason == "SchedulerError"
+        or _SCHEDULER_ERROR.match(condition.message) is not None
+    )
 
 
 def lost_api_server(pod: Pod) -> bool:
     """Return whether the scheduler's last error is a failed connection to the API server."""
     recorded = recorded_message(pod)
+    # If the error mentions a webhook, it is the webhook that does not answer.
     if recorded is None or not last_attempt_failed(pod) or "webhook" in recorded.text:
         return False
     return _NO_API_SERVER.search(recorded.text) is not None
 
 
-_CONDITIONS: Final = {
+_CONDITION_BY_TAINT: Final = {
     "node.kubernetes.io/unreachable": "Ready",
     "node.kubernetes.io/not-ready": "Ready",
     "node.kubernetes.io/disk-pressure": "DiskPressure",
@@ -189,7 +222,7 @@ _CONDITIONS: Final = {
     "node.kubernetes.io/pid-pressure": "PIDPressure",
     "node.kubernetes.io/network-unavailable": "NetworkUnavailable",
 }
-"""The node condition that each taint follows. It tells since when the taint is gone."""
+"""The node condition behind each taint. Its last transition shows when the taint was removed."""
 
 
 class SchedulerOutdated(Diagnosis):
@@ -212,58 +245,84 @@ class SchedulerOutdated(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        differs = SchedulerDisagrees.recognize(evidence)
-        recorded = None if differs is None else evidence.recorded
-        if differs is None or recorded is None or not recorded.node_count:
+        disagreement = SchedulerDisagrees.recognize(evidence)
+        if disagreement is None:
             return None
-        nodes = [each.node for each in evidence.cluster.nodes.values()]
-        changes = [node.metadata.creation_timestamp for node in nodes]
+        recorded = evidence.recorded
+        if recorded is None or not recorded.node_count:
+            return None
+        nodes = [view.node for view in evidence.cluster.nodes.values()]
+        if recorded.node_count > len(nodes):
+            return None  # nothing tells when a node was deleted
+
+        # Either the scheduler has counted too few nodes, or it must have seen a taint that is gone.
+        change_times = [node.metadata.creation_timestamp for node in nodes]
         taint = ""
         if recorded.node_count == len(nodes):
-            present = {node_taint.key for node in nodes for node_taint in node.spec.taints}
-            gone = (key for key in _CONDITIONS if key in recorded.text and key not in present)
-            taint = next(gone, "")
-            kind = _CONDITIONS.get(taint)
-            conditions = [c for node in nodes for c in node.status.conditions if c.type == kind]
-            if not conditions or any(
-                (c.status == "True") != (c.type == "Ready") for c in conditions
-            ):
+            taint = _vanished_taint(recorded.text, nodes)
+            conditions = _conditions_behind(taint, nodes)
+            if not conditions or not all(map(_is_healthy, conditions)):
                 return None
-            changes += [each.last_transition_time for each in conditions]
-        elif recorded.node_count > len(nodes):
-            return None  # nothing tells when a node was deleted
+            change_times += [condition.last_transition_time for condition in conditions]
+
         event = latest_event(evidence.snapshot, evidence.pod, "FailedScheduling")
-        tried_at = max(event.seen_at if event is not None else "", recorded.recorded_at)
-        ages = [evidence.seconds_since(each) for each in (tried_at, *changes)]
-        if None in ages:
+        refused_at = max(event.seen_at if event is not None else "", recorded.recorded_at)
+        refusal_age = evidence.seconds_since(refused_at)
+        change_ages = [evidence.seconds_since(timestamp) for timestamp in change_times]
+        if refusal_age is None or None in change_ages:
             return None
-        tried, *changed = (age or 0 for age in ages)
-        seconds = min(changed) - tried
-        return cls(differs.nodes, taint, seconds) if seconds > RETRY_SECONDS else None
+        # The time from the last change of any node to the scheduler's last refusal.
+        seconds = min(age or 0 for age in change_ages) - refusal_age
+        return cls(disagreement.nodes, taint, seconds) if seconds > RETRY_SECONDS else None
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        long = format_age(self.seconds)
+        span = format_age(self.seconds)
         if self.taint:
             yield Row(
                 Label.REPORTED,
                 f"the taint {self.taint}, which no node has",
                 source=recorded_origin(evidence),
             )
-            state = "Ready" if _CONDITIONS[self.taint] == "Ready" else "free of that condition"
-            text = f"all nodes had been {state} for at least {long} when it last refused the pod"
+            state = (
+                "Ready" if _CONDITION_BY_TAINT[self.taint] == "Ready" else "free of that condition"
+            )
+            text = f"all nodes had been {state} for at least {span} when it last refused the pod"
         else:
             recorded = evidence.recorded
             assert recorded is not None
-            seen = format_count(recorded.node_count, "node")
+            counted_nodes = format_count(recorded.node_count, "node")
             count = len(evidence.cluster.nodes)
-            yield Row(Label.REPORTED, f"only {seen}", source=recorded_origin(evidence))
+            yield Row(Label.REPORTED, f"only {counted_nodes}", source=recorded_origin(evidence))
             text = (
-                f"{count} nodes, which had existed for at least {long} when it last refused the pod"
+                f"{count} nodes, which had existed for at least {span} when it last refused the pod"
             )
-        yield from (Row(Label.FOUND, text), fits_row(evidence))
+        yield Row(Label.FOUND, text)
+        yield fits_row(evidence)
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
         return STAYS
+
+
+def _vanished_taint(message: str, nodes: Sequence[Node]) -> str:
+    """Return a condition's taint that the scheduler's message names, but no node has; or ""."""
+    present_keys = {taint.key for node in nodes for taint in node.spec.taints}
+    return next(
+        (key for key in _CONDITION_BY_TAINT if key in message and key not in present_keys), ""
+    )
+
+
+def _conditions_behind(taint_key: str, nodes: Sequence[Node]) -> list[NodeCondition]:
+    """Return the nodes' conditions of the type that causes a taint; empty for an unknown taint."""
+    condition_type = _CONDITION_BY_TAINT.get(taint_key)
+    conditions = [condition for node in nodes for condition in node.status.conditions]
+    return [condition for condition in conditions if condition.type == condition_type]
+
+
+def _is_healthy(condition: NodeCondition) -> bool:
+    """Return whether Ready is True, or a condition such as DiskPressure is not."""
+    if condition.type == "Ready":
+        return condition.status == "True"
+    return condition.status != "True"
 
 
 class SchedulerSilent(Diagnosis):
@@ -291,13 +350,21 @@ class SchedulerSilent(Diagnosis):
             return None
         if not decision(evidence).overdue or _is_binding_volumes(evidence):
             return None
-        key = scheduler.key if (scheduler := scheduler_pod(evidence)) else ""
+        scheduler = scheduler_pod(evidence)
+        key = scheduler.key if scheduler else ""
         return cls(evidence.waited_seconds or 0, key, _handles_newer_pods(evidence))
 
     def is_overlooked(self, evidence: Evidence) -> bool:
+        """Return whether the scheduler works, but has missed this pod and will not try it.
+
+        The pod must have waited longer than a plugin can hold it, without any event from the
+        scheduler.
+        """
         name = evidence.pod.spec.scheduler_name or DEFAULT_NAME
-        tried = any(event.component == name for event in events_of(evidence.snapshot, evidence.pod))
-        return self.handles_newer_pods and self.age_seconds > GIVE_UP_SECONDS and not tried
+        was_tried = any(
+            event.component == name for event in events_of(evidence.snapshot, evidence.pod)
+        )
+        return self.handles_newer_pods and self.age_seconds > GIVE_UP_SECONDS and not was_tried
 
     def reason(self, evidence: Evidence) -> str:
         return f"the scheduler has recorded no attempt for {format_age(self.age_seconds)}"
@@ -311,16 +378,19 @@ class SchedulerSilent(Diagnosis):
         return STAYS if self.is_overlooked(evidence) else waiting_outlook("the scheduler tries it")
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
+        # A scheduler that handles newer pods is running, so do not blame it for being overdue.
         yield replace(decision(evidence), certain=not self.handles_newer_pods)
 
 
 def _is_binding_volumes(evidence: Evidence) -> bool:
-    """Return whether the scheduler waits for a volume on the node that it chose.
+    """Return whether the scheduler has chosen a node, and waits for a volume to be created there.
 
-    It records nothing then.
+    During that wait, the scheduler records nothing on the pod.
     """
-    claims = (claim for _, claim in claims_of(evidence.pod, evidence.snapshot))
-    return any(not c.spec.volume_name and SELECTED_NODE in c.metadata.annotations for c in claims)
+    return any(
+        not claim.spec.volume_name and SELECTED_NODE in claim.metadata.annotations
+        for _, claim in claims_of(evidence.pod, evidence.snapshot)
+    )
 
 
 def _handles_newer_pods(evidence: Evidence) -> bool:
@@ -328,19 +398,24 @@ def _handles_newer_pods(evidence: Evidence) -> bool:
     pod = evidence.pod
     created = pod.metadata.creation_timestamp or ""
     age = evidence.seconds_since(created) or 0
-    return any(
-        (evidence.seconds_since(other.metadata.creation_timestamp) or 0) < age - SCHEDULER_SECONDS
-        for other in evidence.snapshot.all(Pod).values()
-        if (other.metadata.creation_timestamp or "") > created
-        and other.spec.scheduler_name == pod.spec.scheduler_name
-        and _was_handled(other)
-    )
+    for other in evidence.snapshot.all(Pod).values():
+        is_newer = (other.metadata.creation_timestamp or "") > created
+        if not is_newer or other.spec.scheduler_name != pod.spec.scheduler_name:
+            continue
+        if not _was_handled(other):
+            continue
+        other_age = evidence.seconds_since(other.metadata.creation_timestamp) or 0
+        if other_age < age - SCHEDULER_SECONDS:
+            return True
+    return False
 
 
 def _was_handled(pod: Pod) -> bool:
+    """Return whether a scheduler has evidently placed or refused the pod."""
     if not pod.spec.node_name:
         return bool(quoted_reason(pod))
-    owner = pod.metadata.controller  # bare and static pods may have named their node themselves
+    # A bare pod may have named its node itself. A static pod, whose owner is the Node, always has.
+    owner = pod.metadata.controller
     return owner is not None and owner.kind != "Node"
 
 
@@ -358,10 +433,10 @@ class FitsNow(Diagnosis):
         return cls(evidence.attempt.winners) if evidence.situation is Situation.FITS_NOW else None
 
     def state(self, evidence: Evidence) -> str:
-        if not evidence.pod.metadata.uid:
+        if not evidence.pod.metadata.uid:  # the pod is not in the cluster, so it is not Pending
             return "fits"
-        what_if = evidence.snapshot.has_what_if_changes
-        return "is Pending but would fit" if what_if else "is Pending but fits now"
+        is_what_if = evidence.snapshot.has_what_if_changes
+        return "is Pending but would fit" if is_what_if else "is Pending but fits now"
 
     def reason(self, evidence: Evidence) -> str:
         return f"the scheduler would choose {join_few_names(self.nodes, 'or')}"
@@ -371,16 +446,16 @@ class FitsNow(Diagnosis):
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         attempt = evidence.attempt
-        changed = "with your changes, it" if evidence.snapshot.has_what_if_changes else "it"
+        subject = "with your changes, it" if evidence.snapshot.has_what_if_changes else "it"
         if 0 < len(attempt.feasible) < attempt.node_count:
-            text = f"{changed} fits {len(attempt.feasible)} of {attempt.node_count} nodes"
+            text = f"{subject} fits {len(attempt.feasible)} of {attempt.node_count} nodes"
             yield Row(Label.NODES, text, is_replayed=True)
         if attempt.by_nomination:
             yield Row(Label.NODES, f"it is nominated for {self.nodes[0]}, which is tried first")
         if waited := waited_too_long(evidence):
-            yield _late_row(waited)
+            yield _long_wait_row(waited)
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
         is_real = evidence.pod.metadata.uid and not evidence.snapshot.has_what_if_changes
-        is_due = is_real and not waited_too_long(evidence)
-        return waiting_outlook("the scheduler's next attempt") if is_due else None
+        is_attempt_expected = is_real and not waited_too_long(evidence)
+        return waiting_outlook("the scheduler's next attempt") if is_attempt_expected else None

@@ -1,4 +1,10 @@
-"""The diagnoses for a pod that the scheduler holds back, because of a gate or of its gang."""
+"""Diagnoses for a pod that the scheduler holds back, because of a gate or of its gang.
+
+Such a pod can stay Pending although nodes have room. A *gate* is an entry of
+`spec.schedulingGates`. A *gang* is a group of pods that kube-scheduler starts together or not at
+all. `evidence` holds the result of replaying the scheduler for the pod, and each `recognize`
+returns None unless its diagnosis applies.
+"""
 
 from collections.abc import Iterable, Iterator
 from typing import Self
@@ -55,22 +61,24 @@ class Gated(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        gates = _gates(evidence)
+        gates = _blocking_gates(evidence)
         if not gates:
             return None
-        known = {name: known_gate(name) for name in gates}
-        holders = tuple(dict.fromkeys(g.holder if g else _domain(n) for n, g in known.items()))
-        label = next((gate.queue_label for gate in known.values() if gate), "")
-        queue = evidence.pod.labels.get(label, "")
-        # A manifest may still get a default queue, and the pods of a Job are queued through it.
-        of_job = workload_kind(evidence.pod.metadata.controller).runs_to_completion
-        lacks = not queue and evidence.pod.metadata.uid and not of_job
-        return cls(gates, holders, queue, label if lacks else "")
+        pod = evidence.pod
+        holders = tuple(dict.fromkeys(map(_holder_of, gates)))
+        known = _first_known_gate(gates)
+        queue_label = known.queue_label if known else ""
+        queue = pod.labels.get(queue_label, "")
+        # The label is not missing on a manifest (no UID), which may still get a default queue.
+        # Nor is it missing on the pod of a Job, which is queued through that Job.
+        is_job_pod = workload_kind(pod.metadata.controller).runs_to_completion
+        lacks_label = not queue and pod.metadata.uid and not is_job_pod
+        return cls(gates, holders, queue, queue_label if lacks_label else "")
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
-        if gates := _gates(evidence):
-            owners = list(dict.fromkeys(map(_domain, gates)))
+        if gates := _blocking_gates(evidence):
+            owners = list(dict.fromkeys(map(_domain_of, gates)))
             yield make_remark(
                 "gates-by-owner",
                 "the scheduler does not remove scheduling gates; "
@@ -81,22 +89,23 @@ class Gated(Diagnosis):
 
     @property
     def known(self) -> Gate | None:
-        return next(filter(None, map(known_gate, self.gates)), None)
+        """What kschedx knows about the pod's first well-known gate; None if it has none."""
+        return _first_known_gate(self.gates)
 
     @property
-    def _named(self) -> str:
+    def _gates_phrase(self) -> str:
         return f"scheduling {noun_and_names('gate', self.gates)}"
 
     def reason(self, evidence: Evidence) -> str:
         gate = self.known
         if gate is None:
-            return f"it waits for the {self._named}"
-        but = ", but names no queue" if self.missing_label else ""
-        return f"it waits for {gate.holder} to {gate.action}{but}"
+            return f"it waits for the {self._gates_phrase}"
+        suffix = ", but names no queue" if self.missing_label else ""
+        return f"it waits for {gate.holder} to {gate.action}{suffix}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         if gate := self.known:
-            yield Row(Label.FOUND, f"it has the {self._named}")
+            yield Row(Label.FOUND, f"it has the {self._gates_phrase}")
             yield from self._queue_rows(gate, evidence.pod)
         yield from if_tried(evidence, f"without the {inflect(len(self.gates), 'gate', 'gates')}")
 
@@ -108,22 +117,38 @@ class Gated(Diagnosis):
             yield Row(Label.NEEDS, f"the label {self.missing_label}, which names its queue")
         elif self.queue:
             group = pod.labels.get(gate.group_label)
-            together = f", with the other pods of group {group}" if group else ""
-            yield Row(Label.FOUND, f"it waits in queue {self.queue}{together}")
+            suffix = f", with the other pods of group {group}" if group else ""
+            yield Row(Label.FOUND, f"it waits in queue {self.queue}{suffix}")
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
         if self.missing_label:
             return STAYS
-        release = inflect(len(self.holders), "releases", "release")
-        return waiting_outlook(f"{join_few_names(self.holders)} {release} it")
+        verb = inflect(len(self.holders), "releases", "release")
+        return waiting_outlook(f"{join_few_names(self.holders)} {verb} it")
 
 
-def _gates(evidence: Evidence) -> tuple[str, ...]:
-    causes = () if evidence.pod.terminating else early_causes(evidence)
-    return next((cause.gates for cause in causes if isinstance(cause, SchedulingGated)), ())
+def _blocking_gates(evidence: Evidence) -> tuple[str, ...]:
+    """Return the scheduling gates that hold the pod back; none if the pod is being deleted."""
+    if evidence.pod.terminating:
+        return ()
+    for cause in early_causes(evidence):
+        if isinstance(cause, SchedulingGated):
+            return cause.gates
+    return ()
 
 
-def _domain(gate: str) -> str:
+def _first_known_gate(names: Iterable[str]) -> Gate | None:
+    return next(filter(None, map(known_gate, names)), None)
+
+
+def _holder_of(gate_name: str) -> str:
+    """Return the controller that removes a gate, or the domain of the name of an unknown gate."""
+    gate = known_gate(gate_name)
+    return gate.holder if gate else _domain_of(gate_name)
+
+
+def _domain_of(gate: str) -> str:
+    """Return "example.com" for the gate "example.com/wait", or the whole name without a domain."""
     return gate.rpartition("/")[0] or gate
 
 
@@ -146,20 +171,22 @@ class GangIncomplete(Diagnosis):
     def recognize(cls, evidence: Evidence) -> Self | None:
         pod = evidence.pod
         gang = gang_of(pod, evidence.snapshot)
-        if gang is None or gang.exists is None or not pod.metadata.uid or pod.spec.node_name:
-            return None
-        if pod.terminating or pod.terminal or evidence.attempt.batch is not None:
-            return None
+        if gang is None or gang.exists is None:
+            return None  # the pod has no gang, or it is not known whether its group exists
+        if not pod.metadata.uid or pod.spec.node_name or pod.terminating or pod.terminal:
+            return None  # the pod is not waiting for the scheduler
+        if evidence.attempt.batch is not None:
+            return None  # the pod belongs to a batch scheduler, such as Volcano
         count = count_members(pod, evidence.snapshot)
         if gang.exists and (count >= gang.min_count or not evidence.snapshot.read(Pod)):
-            return None
+            return None  # the gang is complete, or the missing pods may just not have been read
         return cls(gang.name, gang.min_count, count)
 
     def reason(self, evidence: Evidence) -> str:
         if not self.min_count:
             return f"its {self.group} does not exist"
-        exist = inflect(self.pod_count, "exists", "exist")
-        return f"its gang needs {self.min_count} pods, and only {self.pod_count} {exist}"
+        verb = inflect(self.pod_count, "exists", "exist")
+        return f"its gang needs {self.min_count} pods, and only {self.pod_count} {verb}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         if self.min_count:
@@ -198,4 +225,5 @@ class GangNotChecked(Diagnosis):
         else:
             yield Row(Label.UNSURE, f"{self.group} was not read, and may need other pods to fit")
         if gang is not None and gang.condition:
-            yield Row(Label.REPORTED, f'"{Reported.of("", gang.condition).quote}"')
+            quote = Reported.of(reason="", message=gang.condition).quote
+            yield Row(Label.REPORTED, f'"{quote}"')

@@ -1,7 +1,15 @@
-"""The diagnoses that rest on the recorded message, because the input lacks nodes or fields."""
+"""Diagnoses for a pod whose scheduling kschedx cannot replay, because the input lacks too much.
+
+The input may have no nodes, or be pasted output of `kubectl describe`, which leaves out fields. The
+answer then rests on the message that the real scheduler has *recorded* on the pod, such as "0/3
+nodes are available: 3 Insufficient cpu", put into plain words.
+
+A `ShownState` is something that the input shows directly and that says more than that message, such
+as a scheduling gate or a node that is not Ready. If there is one, it usually makes the headline.
+"""
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Final, Self
 
 from kschedx.base.words import join_few_names, join_names, noun_and_names
@@ -50,11 +58,20 @@ from kschedx.model.ecosystem.taints import CONTROL_PLANE
 from kschedx.model.snapshot import unknown_fields as unknown
 
 _MAX_REASONS: Final = 3
-_NO_PORTS: Final = "node(s) didn't have free ports for the requested pod ports"
-_IN_TEXTS: Final = (
-    *(nominated, gated, untried, shown_claims, unready_nodes, selected_nodes),
-    *(replica_on_every_node, no_network_plugin, nodes_in_vain),
+"""The number of the scheduler's reasons that are shown without --details."""
+_PORT_CONFLICT_REASON: Final = "node(s) didn't have free ports for the requested pod ports"
+_STATE_FINDERS_FOR_TEXT: Final = (
+    nominated,
+    gated,
+    untried,
+    shown_claims,
+    unready_nodes,
+    selected_nodes,
+    replica_on_every_node,
+    no_network_plugin,
+    nodes_in_vain,
 )
+"""The functions that look for a `ShownState` in pasted output of kubectl. The first find wins."""
 
 
 class NotReplayed(Diagnosis):
@@ -64,10 +81,11 @@ class NotReplayed(Diagnosis):
     """The reasons in the scheduler's own words, starting with the one for the most nodes."""
 
     def state(self, evidence: Evidence) -> str:
-        is_open = unknown.PHASE in evidence.snapshot.unknown_fields_of(evidence.pod)
-        return "may be Pending" if is_open else super().state(evidence)
+        is_phase_unknown = unknown.PHASE in evidence.snapshot.unknown_fields_of(evidence.pod)
+        return "may be Pending" if is_phase_unknown else super().state(evidence)
 
     def has_reason(self, pattern: str) -> bool:
+        """Return whether any of the scheduler's reasons matches a regular expression."""
         return any(re.search(pattern, reason) for reason in self.reasons)
 
     def origin(self, evidence: Evidence) -> Origin | None:
@@ -77,7 +95,7 @@ class NotReplayed(Diagnosis):
         return warning.source if warning else recorded_origin(evidence)
 
     def known_reason(self, evidence: Evidence) -> str:
-        """Return the state that the input shows, or else the scheduler's words; else nothing."""
+        """Return the headline's clause from a `ShownState` or the scheduler's message; or ""."""
         shown = shown_state(evidence)
         recorded = evidence.recorded
         if shown and shown.reason:
@@ -85,28 +103,37 @@ class NotReplayed(Diagnosis):
         return f"its scheduler reports {recorded.summary}" if recorded and recorded.reasons else ""
 
     def translation(self, evidence: Evidence) -> Iterator[Row]:
-        """Yield the reasons in plain words, and the fields and states that they are about."""
+        """Yield rows with the scheduler's reasons in plain words, and the facts behind them."""
         shown = shown_state(evidence)
         recorded = evidence.recorded
-        is_replaced = shown is not None and shown.reason and shown.rows and not shown.keeps_message
-        if recorded is not None and not is_replaced:
+        replaces_message = (
+            shown is not None and shown.reason and shown.rows and not shown.keeps_message
+        )
+        if recorded is not None and not replaces_message:
             yield from recorded.rows(_MAX_REASONS, recorded_origin(evidence))
-            yield from (*_amounts(recorded, evidence), *self._own_fields(evidence))
-        yield from shown.rows if shown else ()
+            yield from _resource_rows(recorded, evidence)
+            yield from self._pod_field_rows(evidence)
+        if shown:
+            yield from shown.rows
         yield from recorded_preemption_rows(evidence)
 
-    def _own_fields(self, evidence: Evidence) -> Iterator[Row]:
+    def _pod_field_rows(self, evidence: Evidence) -> Iterator[Row]:
+        """Yield the pod's selector, tolerations or claims, if a reason is about them."""
         pod = evidence.pod
-        lacks = evidence.snapshot.unknown_fields_of(evidence.pod)
-        labels = join_few_names([f"{key}={value}" for key, value in pod.spec.node_selector.items()])
-        if self.has_reason(SELECTOR_REASON) and labels:
-            yield Row(Label.NEEDS, f"a node with {labels}")
-        elif self.has_reason(SELECTOR_REASON) and unknown.NODE_SELECTOR not in lacks:
-            yield Row(Label.FOUND, "it has no nodeSelector")
-        if len(self.reasons) == 1 and (taint := re.search(CONTROL_PLANE_REASON, self.reasons[0])):
-            tolerated = {toleration.key for toleration in pod.spec.tolerations}
-            for key in tolerated & {*CONTROL_PLANE} - {taint[1]}:
-                yield Row(Label.FOUND, f"it tolerates {key}, but that is another key")
+        if self.has_reason(SELECTOR_REASON):
+            labels = [f"{key}={value}" for key, value in pod.spec.node_selector.items()]
+            if labels:
+                yield Row(Label.NEEDS, f"a node with {join_few_names(labels)}")
+            elif unknown.NODE_SELECTOR not in evidence.snapshot.unknown_fields_of(pod):
+                yield Row(Label.FOUND, "it has no nodeSelector")
+
+        # The control-plane taint has an old and a new key, and the pod may tolerate the wrong one.
+        if len(self.reasons) == 1 and (match := re.search(CONTROL_PLANE_REASON, self.reasons[0])):
+            tolerated_keys = {toleration.key for toleration in pod.spec.tolerations}
+            for key in CONTROL_PLANE:
+                if key != match[1] and key in tolerated_keys:
+                    yield Row(Label.FOUND, f"it tolerates {key}, but that is another key")
+
         claims = named_claims(pod.spec)
         if claims and self.has_reason(CLAIM_REASON):
             yield Row(Label.NEEDS, noun_and_names("claim", claims))
@@ -136,25 +163,28 @@ class NodesNotRead(NotReplayed):
     def recognize(cls, evidence: Evidence) -> Self | None:
         if evidence.replayed:
             return None
-        reasons = _reasons(evidence.pod)
-        holders = tuple(_port_holders(evidence)) if _NO_PORTS in reasons else ()
+        reasons = _recorded_reasons(evidence.pod)
+        holders = tuple(_port_holders(evidence)) if _PORT_CONFLICT_REASON in reasons else ()
         return cls(reasons, Node.__name__ in evidence.snapshot.unread, holders)
 
     def reason(self, evidence: Evidence) -> str:
+        if known_reason := self.known_reason(evidence):
+            return known_reason
         if self.forbidden:
-            return self.known_reason(evidence) or "its scheduler has recorded no reason"
-        nothing = "neither nodes nor a message of the scheduler were read"
-        return self.known_reason(evidence) or nothing
+            return "its scheduler has recorded no reason"
+        return "neither nodes nor a message of the scheduler were read"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         yield from self.translation(evidence)
         if self.port_holders:
             key, (port, node) = next(iter(_port_holders(evidence).items()))
             yield Row(Label.USED_BY, f"pod {evidence.name(key)} holds host port {port} on {node}")
-        why = "you may not list nodes" if self.forbidden else "the input has no nodes"
-        is_shown = shown_state(evidence) or self.has_reason(CACHE_REASON)
-        what = "nothing else was" if is_shown else "the cause was not"
-        yield Row(Label.UNSURE, f"{why}, so {what} checked")
+        limitation = "you may not list nodes" if self.forbidden else "the input has no nodes"
+        # An error about the scheduler's cache names the cause by itself, as a shown state does.
+        if shown_state(evidence) or self.has_reason(CACHE_REASON):
+            yield Row(Label.UNSURE, f"{limitation}, so nothing else was checked")
+        else:
+            yield Row(Label.UNSURE, f"{limitation}, so the cause was not checked")
 
 
 class FieldsNotRead(NotReplayed):
@@ -171,7 +201,12 @@ class FieldsNotRead(NotReplayed):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        return None if evidence.gap is None else cls(_reasons(evidence.pod), evidence.gap.lacking)
+        # `gap` says which of the fields that a replay needs are missing from the input.
+        return (
+            None
+            if evidence.gap is None
+            else cls(_recorded_reasons(evidence.pod), evidence.gap.lacking)
+        )
 
     def state(self, evidence: Evidence) -> str:
         if evidence.pod.pending:
@@ -179,14 +214,12 @@ class FieldsNotRead(NotReplayed):
         return "may be Pending" if evidence.pod.status.phase == "Unknown" else "has a node"
 
     def reason(self, evidence: Evidence) -> str:
-        if (
-            evidence.pod.pending
-            and (warning := _best_warning(evidence))
-            and not shown_state(evidence)
-        ):
+        if not evidence.pod.pending:
+            return self.known_reason(evidence) or "the input does not show whether it runs"
+        warning = _best_warning(evidence)
+        if warning and not shown_state(evidence):
             return f"it has the Warning {warning.reason}"
-        what = "why" if evidence.pod.pending else "whether it runs"
-        return self.known_reason(evidence) or f"the input does not show {what}"
+        return self.known_reason(evidence) or "the input does not show why"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         yield from self.translation(evidence)
@@ -201,57 +234,103 @@ class FieldsNotRead(NotReplayed):
 
 
 def shown_state(evidence: Evidence) -> ShownState | None:
-    """Return the first state that the input shows about a Pending pod."""
-    finders = _IN_TEXTS if evidence.snapshot.unknown else (replica_on_every_node,)
-    states = (state for find in finders if evidence.pod.pending for state in find(evidence))
-    return next(states, None)
+    """Return the first state that the input shows directly about a Pending pod; None if none."""
+    if not evidence.pod.pending:
+        return None
+    is_pasted_text = bool(evidence.snapshot.unknown)  # some fields of its objects are unknown
+    finders = _STATE_FINDERS_FOR_TEXT if is_pasted_text else (replica_on_every_node,)
+    for find_states in finders:
+        for state in find_states(evidence):
+            return state
+    return None
 
 
 def _best_warning(evidence: Evidence) -> Reported | None:
-    """Return the latest Warning of a pod on a node, in the wording that names a known error."""
-    events = events_of(evidence.snapshot, evidence.pod) if evidence.pod.spec.node_name else ()
+    """Return the Warning that best explains a pod on a node; None without a node or a Warning.
+
+    This is the newest Warning, unless an older one about the same problem names a known error.
+    """
+    if not evidence.pod.spec.node_name:
+        return None
+    events = events_of(evidence.snapshot, evidence.pod)
     warnings = [event for event in events if event.warning and event.reason != "FailedScheduling"]
-    named = (event for event in warnings if event.meaning)
-    same = (event for event in named if warnings[0].reason in (event.reason, "BackOff"))
-    return next(same, next(iter(warnings), None))
+    if not warnings:
+        return None
+    newest = warnings[0]
+    for warning in warnings:
+        # A BackOff only says that the kubelet pauses after some earlier failure.
+        if warning.meaning and newest.reason in (warning.reason, "BackOff"):
+            return warning
+    return newest
 
 
-def _reasons(pod: Pod) -> tuple[str, ...]:
+def _recorded_reasons(pod: Pod) -> tuple[str, ...]:
     recorded = recorded_message(pod)
     return tuple(reason.text for reason in recorded.reasons) if recorded else ()
 
 
-def _amounts(recorded: RecordedMessage, evidence: Evidence) -> Iterator[Row]:
+def _resource_rows(recorded: RecordedMessage, evidence: Evidence) -> Iterator[Row]:
     """Yield what the pod requests of the resources that are short, and what the nodes have."""
-    pod = evidence.pod
+    short_resources = sorted(set(recorded.short_resources) - {PODS})
+    yield from _request_rows(short_resources, evidence)
+    # Extended resources, whose names have a slash, are left out.
+    oversized = [name for name in beyond_every_node(recorded, evidence) if "/" not in name]
+    if oversized:
+        yield Row(Label.NEEDS, f"more {join_names(oversized)} than each of these nodes has in all")
+    elif len(evidence.cluster.nodes) == 1 and not evidence.pod.status.nominated_node_name:
+        yield from _free_rows_of_only_node(short_resources, evidence)
+
+
+def _request_rows(resources: Iterable[str], evidence: Evidence) -> Iterator[Row]:
+    """Yield a row with the pod's requests of these resources, if the input shows any."""
     requests = evidence.attempt.pod.spec_requests
-    lacks = evidence.snapshot.unknown_fields_of(pod)
-    short = sorted({*recorded.short_resources} - {PODS})
-    stated = ((name, requests[name]) for name in short if requests.get(name))
-    if asked := [
-        Unit.of(name, requested, ()).amount(requested, needed=True) for name, requested in stated
-    ]:
-        is_cut = lacks & {unknown.CONTAINERS, unknown.INIT_CONTAINERS, "spec.resources"}
-        is_least = is_cut or (lacks and pod.spec.init_containers)
-        yield Row(Label.NEEDS, f"{'at least ' if is_least else ''}{join_names(asked)}")
-    if beyond := [name for name in beyond_every_node(recorded, evidence) if "/" not in name]:
-        yield Row(Label.NEEDS, f"more {join_names(beyond)} than each of these nodes has in all")
-    elif len(evidence.cluster.nodes) == 1 and not pod.status.nominated_node_name:
-        (node,) = evidence.cluster.nodes.values()
-        for name in (resource for resource in short if node.requested.get(resource)):
-            free = max(0, node.free(name))
-            if free < (requests.get(name) or node.requested[name]):
-                unit = Unit.of(name, requests.get(name) or node.requested[name], (free,))
-                yield Row(Label.FREE, f"at most {unit.amount(free, needed=True)} on {node.name}")
+    amounts = []
+    for resource in resources:
+        if request := requests.get(resource):
+            amounts.append(Unit.of(resource, request, ()).amount(request, needed=True))
+    if not amounts:
+        return
+    # If the input does not fully show the containers, the real request may be higher.
+    pod = evidence.pod
+    unknown_fields = evidence.snapshot.unknown_fields_of(pod)
+    lacks_requests = unknown_fields & {
+        unknown.CONTAINERS,
+        unknown.INIT_CONTAINERS,
+        "spec.resources",
+    }
+    is_lower_bound = lacks_requests or (unknown_fields and pod.spec.init_containers)
+    prefix = "at least " if is_lower_bound else ""
+    yield Row(Label.NEEDS, f"{prefix}{join_names(amounts)}")
+
+
+def _free_rows_of_only_node(resources: Iterable[str], evidence: Evidence) -> Iterator[Row]:
+    """Yield a row for each of these resources of which the input's only node has too little."""
+    (node,) = evidence.cluster.nodes.values()
+    requests = evidence.attempt.pod.spec_requests
+    for resource in resources:
+        if not node.requested.get(resource):
+            continue
+        free = max(0, node.free(resource))
+        # If the pod's request is unknown, the amount in use on the node serves as the yardstick.
+        yardstick = requests.get(resource) or node.requested[resource]
+        if free < yardstick:
+            unit = Unit.of(resource, yardstick, (free,))
+            yield Row(Label.FREE, f"at most {unit.amount(free, needed=True)} on {node.name}")
 
 
 def _port_holders(evidence: Evidence) -> dict[str, tuple[int, str]]:
-    """Map each pod that holds a host port of the pod, on one of its nodes, to port and node."""
-    pinned = target_node_of(evidence.pod)
-    return {
-        key: (port[2], pod.spec.node_name)
-        for key, pod in sorted(evidence.snapshot.all(Pod).items())
-        if pod.spec.node_name and not pod.terminal and pinned in ("", pod.spec.node_name)
-        for port in evidence.cluster.view(pod).host_ports
-        if any(ports_overlap(port, wanted) for wanted in evidence.attempt.pod.host_ports)
-    }
+    """Return the pods that hold a host port that this pod needs, each with (port, node).
+
+    If this pod is tied to one node, as the pod of a DaemonSet is, only that node counts.
+    """
+    target_node = target_node_of(evidence.pod)
+    holders = {}
+    for key, pod in sorted(evidence.snapshot.all(Pod).items()):
+        node = pod.spec.node_name
+        if not node or pod.terminal or target_node not in ("", node):
+            continue
+        for port in evidence.cluster.view(pod).host_ports:
+            if any(ports_overlap(port, wanted) for wanted in evidence.attempt.pod.host_ports):
+                _ip, _protocol, number = port
+                holders[key] = (number, node)
+    return holders

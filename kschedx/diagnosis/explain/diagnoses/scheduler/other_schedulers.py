@@ -1,6 +1,12 @@
-"""The diagnoses for a pod whose scheduler is not replayed, or does not exist."""
+"""Diagnoses for a pod whose `schedulerName` names no scheduler that kschedx can simulate.
 
-from collections.abc import Iterable, Iterator
+kschedx usually explains a pod by *replaying* its scheduler: it computes what that scheduler would
+decide. These pods belong to EKS Fargate, to another scheduler such as YuniKorn, or to a name that
+nothing answers to. The answer then rests on the pod's spec, and on what that scheduler has recorded
+on the pod. Each `recognize` returns None unless its diagnosis applies.
+"""
+
+from collections.abc import Collection, Iterable, Iterator
 from typing import Self
 
 from kschedx.base.record import replace
@@ -44,6 +50,7 @@ from kschedx.model.ecosystem.schedulers import (
     WELL_KNOWN,
     Independent,
 )
+from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.causes.never_tried import SchedulerNotServed
 
 
@@ -63,22 +70,16 @@ class FargateRefuses(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        waits = evidence.situation is Situation.SCHEDULER_NOT_SERVED
-        if not waits or evidence.pod.spec.scheduler_name != SCHEDULER:
+        if evidence.situation is not Situation.SCHEDULER_NOT_SERVED:
             return None
-        found = list(unsupported_by_fargate(evidence))
-        if refusal := _refusal(evidence):
-            said = [
-                BY_MEANING[phrase.meaning]
-                for phrase in refusal.phrases
-                if phrase.meaning in BY_MEANING
-            ]
-            if {"ebs", "storage"} & {*found}:
-                said = [code for code in said if code not in ("unbound-claim", "volume")]
-            elif "unbound-claim" in said:
-                said = [code for code in said if code != "volume"]
-            found = [*found, *said] or ["other"]
-        return cls(tuple(dict.fromkeys(found))) if found else None
+        if evidence.pod.spec.scheduler_name != SCHEDULER:  # the name of Fargate's scheduler
+            return None
+        restrictions = list(unsupported_by_fargate(evidence))
+        if refusal := _fargate_refusal(evidence):
+            restrictions += _restrictions_in_message(refusal, restrictions)
+            if not restrictions:
+                restrictions = ["other"]
+        return cls(tuple(dict.fromkeys(restrictions))) if restrictions else None
 
     def reason(self, evidence: Evidence) -> str:
         return RESTRICTIONS[self.restrictions[0]].cause
@@ -91,11 +92,16 @@ class FargateRefuses(Diagnosis):
         if "size" in self.restrictions:
             requests = evidence.attempt.pod.spec_requests
             amounts = [
-                evidence.unit(n).amount(requests[n]) for n in (CPU, MEMORY) if requests.get(n)
+                evidence.unit(resource).amount(requests[resource])
+                for resource in (CPU, MEMORY)
+                if requests.get(resource)
             ]
-            yield from [Row(Label.NEEDS, join_names(amounts))] if amounts else ()
-        yield from (Row(Label.THEN, RESTRICTIONS[code].cause) for code in self.restrictions[1:3])
-        refusal = _refusal(evidence)
+            if amounts:
+                yield Row(Label.NEEDS, join_names(amounts))
+        # The headline has the first restriction. Show up to two more.
+        for code in self.restrictions[1:3]:
+            yield Row(Label.THEN, RESTRICTIONS[code].cause)
+        refusal = _fargate_refusal(evidence)
         if refusal is not None and refusal.is_verbatim:
             yield Row.of(Label.REPORTED, refusal.summary(evidence.cluster.calendar))
 
@@ -106,35 +112,57 @@ class FargateRefuses(Diagnosis):
         return None  # the webhook that sets the scheduler and the priority is part of EKS
 
 
+def _restrictions_in_message(refusal: Reported, found_in_spec: Collection[str]) -> list[str]:
+    """Return the codes of the restrictions that Fargate's own message names.
+
+    Of several codes for the same problem with a volume, only the most specific one is wanted. So a
+    vague code is left out if the message or `found_in_spec` has a better one.
+    """
+    codes = [
+        BY_MEANING[phrase.meaning] for phrase in refusal.phrases if phrase.meaning in BY_MEANING
+    ]
+    if "ebs" in found_in_spec or "storage" in found_in_spec:
+        return [code for code in codes if code not in ("unbound-claim", "volume")]
+    if "unbound-claim" in codes:
+        return [code for code in codes if code != "volume"]
+    return codes
+
+
 def unsupported_by_fargate(evidence: Evidence) -> Iterator[str]:
-    """Yield the codes of Fargate's restrictions that the pod's own spec and claims violate."""
+    """Yield the codes of Fargate's restrictions that the pod's own spec and claims violate.
+
+    The codes are keys of `RESTRICTIONS`.
+    """
     pod = evidence.pod
-    snapshot = evidence.snapshot
     if is_one_per_node(pod):
         yield "daemon-set"
-    if any(name.endswith("/gpu") and n for name, n in evidence.attempt.pod.requests.items()):
+    requests = evidence.attempt.pod.requests
+    if any(resource.endswith("/gpu") and amount for resource, amount in requests.items()):
         yield "gpu"
     if pod.spec.host_network:
         yield "host-network"
-    elif any(port.host_port for each in pod.spec.containers for port in each.ports):
+    elif any(port.host_port for container in pod.spec.containers for port in container.ports):
         yield "host-port"
-    for key in (
-        f"{pod.namespace}/{claim_name(pod, pod_volume)}" for pod_volume in pod.spec.volumes
-    ):
-        claim = snapshot.get(PersistentVolumeClaim, key)
-        volume = volume_of(key, snapshot)
-        storage_class = (
-            snapshot.get(StorageClass, storage_class_name(claim)) if claim is not None else None
-        )
-        driver = storage_class.provisioner if storage_class is not None and volume is None else ""
-        if volume is not None and volume.spec.csi is not None:
-            driver = volume.spec.csi.driver
-        # Volumes that someone creates by hand may well be EFS.
+    for volume in pod.spec.volumes:
+        driver = _storage_driver(f"{pod.namespace}/{claim_name(pod, volume)}", evidence.snapshot)
+        # A class with no provisioner has volumes that someone creates by hand. They may be EFS.
         if driver not in ("", EFS_DRIVER) and not driver.endswith("/no-provisioner"):
             yield "ebs" if "ebs" in driver else "storage"
 
 
-def _refusal(evidence: Evidence) -> Reported | None:
+def _storage_driver(claim_key: str, snapshot: Snapshot) -> str:
+    """Return the CSI driver of a claim's volume, or else its class's provisioner; "" if unknown."""
+    volume = volume_of(claim_key, snapshot)
+    if volume is not None:
+        return volume.spec.csi.driver if volume.spec.csi is not None else ""
+    claim = snapshot.get(PersistentVolumeClaim, claim_key)
+    if claim is None:
+        return ""
+    storage_class = snapshot.get(StorageClass, storage_class_name(claim))
+    return storage_class.provisioner if storage_class is not None else ""
+
+
+def _fargate_refusal(evidence: Evidence) -> Reported | None:
     """Return the event or condition with which Fargate has refused the pod; or else None."""
     if event := latest_event(evidence.snapshot, evidence.pod, "FailedScheduling"):
         return event
@@ -168,8 +196,10 @@ class OtherScheduler(Diagnosis):
         pod = evidence.pod
         if evidence.situation is not Situation.SCHEDULER_NOT_SERVED:
             return None
-        known = SCHEDULERS.get(pod.spec.scheduler_name)
-        if not _was_refused(evidence) and (known is None or pod.metadata.uid):
+        # A pod from a manifest (no UID) cannot have been refused yet, so a known name is enough.
+        # Any other pod that its scheduler has not refused is left to `UnknownScheduler`.
+        is_manifest_for_known = pod.spec.scheduler_name in SCHEDULERS and not pod.metadata.uid
+        if not _was_refused(evidence) and not is_manifest_for_known:
             return None
         return cls(pod.spec.scheduler_name, _queue_of(pod), named_by(pod, *GANG_KEYS))
 
@@ -192,27 +222,34 @@ class OtherScheduler(Diagnosis):
         if self.gang:
             yield Row(Label.NEEDS, f"room for all pods of gang {self.gang} at once")
         if ahead := self.ahead(evidence):
-            waits = inflect(len(ahead), "waits", "wait")
-            yield Row(Label.FOUND, f"the older {join_few_names(ahead)} {waits} too")
+            verb = inflect(len(ahead), "waits", "wait")
+            yield Row(Label.FOUND, f"the older {join_few_names(ahead)} {verb} too")
         yield from if_tried(evidence, "with kube-scheduler")
         if _was_refused(evidence):
             yield Row(Label.UNSURE, f"kschedx does not replay {self.scheduler_name}")
 
     def ahead(self, evidence: Evidence) -> list[str]:
-        """Return the gangs and workloads that wait longer in the same queue, oldest first."""
+        """Return the gangs and workloads that have waited longer in the same queue, oldest first.
+
+        The list is empty for a pod that names neither a queue nor a gang.
+        """
+        if not self.gang and not self.queue:
+            return []
         pod = evidence.pod
         created = pod.metadata.creation_timestamp or ""
-        older = sorted(
-            (other.metadata.creation_timestamp or "", other.key, _unit_of(other, evidence))
-            for other in (view.pod for view in evidence.cluster.waiting.values())
-            if (self.gang or self.queue)
-            and other.spec.scheduler_name == self.scheduler_name
-            and "" < (other.metadata.creation_timestamp or "") < created
-            and not (other.terminating or other.spec.scheduling_gates)
-            and _queue_of(other) == self.queue
-        )
-        pod_unit = _unit_of(pod, evidence)
-        return list(dict.fromkeys(unit for _, _, unit in older if unit != pod_unit))
+        older = []
+        for view in evidence.cluster.waiting.values():
+            other = view.pod
+            other_created = other.metadata.creation_timestamp
+            if other.spec.scheduler_name != self.scheduler_name:
+                continue
+            if not other_created or other_created >= created:
+                continue
+            if other.terminating or other.spec.scheduling_gates or _queue_of(other) != self.queue:
+                continue
+            older.append((other_created, other.key, _gang_or_workload_of(other, evidence)))
+        own_name = _gang_or_workload_of(pod, evidence)
+        return list(dict.fromkeys(name for _, _, name in sorted(older) if name != own_name))
 
 
 def _was_refused(evidence: Evidence) -> bool:
@@ -230,14 +267,19 @@ def named_by(pod: Pod, *keys: str) -> str:
 
 
 def _queue_of(pod: Pod) -> str:
-    known = SCHEDULERS.get(pod.spec.scheduler_name)
-    return named_by(pod, known.queue_label if isinstance(known, Independent) else "", *QUEUE_KEYS)
+    """Return the queue that the pod's labels or annotations name; "" if there is none."""
+    scheduler = SCHEDULERS.get(pod.spec.scheduler_name)
+    queue_label = scheduler.queue_label if isinstance(scheduler, Independent) else ""
+    return named_by(pod, queue_label, *QUEUE_KEYS)
 
 
-def _unit_of(pod: Pod, evidence: Evidence) -> str:
+def _gang_or_workload_of(pod: Pod, evidence: Evidence) -> str:
     """Return the pod's gang, such as "gang train", or else its workload."""
     gang = named_by(pod, *GANG_KEYS)
-    return f"gang {evidence.name(f'{pod.namespace}/{gang}')}" if gang else evidence.workload_of(pod)
+    if not gang:
+        return evidence.workload_of(pod)
+    name = evidence.name(f"{pod.namespace}/{gang}")
+    return f"gang {name}"
 
 
 class UnknownScheduler(Diagnosis):
@@ -260,38 +302,41 @@ class UnknownScheduler(Diagnosis):
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         causes = () if evidence.pod.terminating else early_causes(evidence)
-        cause = next((each for each in causes if isinstance(each, SchedulerNotServed)), None)
+        cause = next(
+            (candidate for candidate in causes if isinstance(candidate, SchedulerNotServed)), None
+        )
         if cause is None:
             return None
         name = cause.scheduler_name
         pods = evidence.snapshot.all(Pod).values()
         if any(pod.spec.node_name and pod.spec.scheduler_name == name for pod in pods):
             return cls(name, "", in_use=True)
-        others = {*(pod.spec.scheduler_name for pod in pods), *cause.served} - {name, ""}
-        similar = _meant(name, others) or _meant(name, WELL_KNOWN)
+        other_names = {*(pod.spec.scheduler_name for pod in pods), *cause.served} - {name, ""}
+        similar = _meant(name, other_names) or _meant(name, WELL_KNOWN)
+        # The name is no typo if something in the cluster, such as a Deployment, is named after it.
         programs = programs_of(evidence.snapshot) if similar else ()
         is_installed = any(program.name.startswith(name) for program in programs)
         return cls(name, "" if is_installed else similar, in_use=False)
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
-        found = cls.recognize(evidence)
+        diagnosis = cls.recognize(evidence)
         pod = evidence.pod
-        if found is None:
+        if diagnosis is None:
             return
-        if found.similar:
+        if diagnosis.similar:
             yield make_remark(
                 "similar-scheduler-name",
-                f"did you mean schedulerName {found.similar}?",
-                scheduler_name=found.scheduler_name,
-                similar=found.similar,
+                f"did you mean schedulerName {diagnosis.similar}?",
+                scheduler_name=diagnosis.scheduler_name,
+                similar=diagnosis.similar,
             )
         if _is_untried(pod):
             yield make_remark(
                 "nobody-has-tried",
                 "no scheduler has tried the pod yet: it has no PodScheduled condition",
                 pod,
-                scheduler_name=found.scheduler_name,
+                scheduler_name=diagnosis.scheduler_name,
             )
 
     def state(self, evidence: Evidence) -> str:
@@ -321,6 +366,7 @@ class UnknownScheduler(Diagnosis):
     def needs(self, evidence: Evidence) -> Iterator[Need]:
         if not self.similar:
             need = decision(evidence)
+            # Blame the scheduler for being overdue only if it was found in the cluster.
             yield replace(need, certain=evidence.actor(need).program is not None)
 
     def meant_values(self, evidence: Evidence) -> Iterator[MeantValue]:
@@ -328,22 +374,25 @@ class UnknownScheduler(Diagnosis):
             yield MeantValue("schedulerName", self.scheduler_name, DEFAULT_NAME)
 
 
-def _meant(name: str, others: Iterable[str]) -> str:
-    """Return the scheduler of which the name seems a misspelling; empty if there is none."""
+def _meant(name: str, candidates: Iterable[str]) -> str:
+    """Return the one of `candidates` that the scheduler name seems to misspell; or ""."""
     if name == "kube-scheduler":
-        return DEFAULT_NAME
-    # A name such as volcano-2 is rather a second installation, and ai-scheduler a name of its own.
+        return DEFAULT_NAME  # the program is kube-scheduler, but pods call it default-scheduler
+    # A name such as volcano-2 is more likely a second installation than a typo.
     if name in WELL_KNOWN or name[-1:].isdigit():
         return ""
-    by_stem = {other.removesuffix("-scheduler"): other for other in others}
     stem = name.removesuffix("-scheduler")
+    # A stem as short as that of ai-scheduler is a name of its own, and no typo of kai-scheduler.
+    if len(stem) <= 2:  # noqa: PLR2004
+        return ""
+    by_stem = {candidate.removesuffix("-scheduler"): candidate for candidate in candidates}
     similar = by_stem.get(stem) or by_stem.get(likely_intended_name(stem, by_stem))
-    return (
-        (similar or (likely_intended_name(name, others) if stem == name else ""))
-        if len(stem) > 2  # noqa: PLR2004
-        else ""
-    )
+    if similar:
+        return similar
+    # Without the suffix "-scheduler", the typo may be in that suffix.
+    return likely_intended_name(name, candidates) if stem == name else ""
 
 
 def _is_untried(pod: Pod) -> bool:
+    """Return whether the pod is in the cluster, and no scheduler has recorded an attempt for it."""
     return bool(pod.metadata.uid) and pod.condition("PodScheduled") is None

@@ -1,4 +1,10 @@
-"""The states that an input shows without a replay, which say more than the scheduler does."""
+"""Find what pasted output of kubectl shows directly about a Pending pod.
+
+Such text lacks the fields that kschedx needs to replay the scheduler. It can still say more than
+the scheduler's recorded message: that message may only mention "untolerated taint(s)", while the
+node list shows that a node is not Ready. Each function looks for one such finding, and yields at
+most one `ShownState`, which has the words for the answer.
+"""
 
 import enum
 import re
@@ -8,7 +14,7 @@ from typing import NamedTuple
 
 from kschedx.base.words import inflect, join_few_names, noun_and_names
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.reported.recorded import recorded_message
+from kschedx.diagnosis.explain.reported.recorded import RecordedMessage, recorded_message
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.node import UNSCHEDULABLE
 from kschedx.model.api.storage import PersistentVolumeClaim
@@ -39,15 +45,16 @@ class StateKind(enum.Enum):
 
 
 class ShownState(NamedTuple):
-    """One state, with what to say about it."""
+    """Something that the input shows directly about a Pending pod, in words for the answer."""
 
     reason: str
-    """The clause for the headline; empty if the scheduler's message stays there."""
+    """The clause for the headline; empty if the headline should quote the scheduler's message."""
     rows: Sequence[Row]
     kind: StateKind
     origin: Origin | None = None
+    """The object and field that show the state; None if no single field does."""
     keeps_message: bool = False
-    """Whether the rows on the scheduler's message stay beside `rows`."""
+    """Whether the rows about the scheduler's message are shown too, and not replaced by `rows`."""
     node: str = ""
     claim: PersistentVolumeClaim | None = None
     name: str = ""
@@ -55,15 +62,21 @@ class ShownState(NamedTuple):
 
 
 def nominated(evidence: Evidence) -> Iterator[ShownState]:
-    """Yield the node that the scheduler has nominated for the pod."""
+    """Yield a state if the scheduler has nominated a node for the pod."""
     pod = evidence.pod
-    if not (node := pod.status.nominated_node_name) or pod.spec.node_name:
+    node = pod.status.nominated_node_name
+    if not node or pod.spec.node_name:
         return
-    # Since 1.35, a pod that only waits for its volumes or a permit is nominated too.
-    is_preempting = recorded_message(pod) is not None
-    why = f"preemption is making room on {node}" if is_preempting else f"it is nominated for {node}"
+    # Since 1.35, a pod that only waits for its volumes or a permit is nominated too. So it takes
+    # the message of a failed attempt to show a preemption.
+    if recorded_message(pod) is not None:
+        reason = f"preemption is making room on {node}"
+    else:
+        reason = f"it is nominated for {node}"
     rows = (Row(Label.UNSURE, f"whether it then fits {node} was not checked"),)
-    yield ShownState(why, rows, StateKind.NOMINATED, Origin.of(pod, unknown.NOMINATED), node=node)
+    yield ShownState(
+        reason, rows, StateKind.NOMINATED, Origin.of(pod, unknown.NOMINATED), node=node
+    )
 
 
 def gated(evidence: Evidence) -> Iterator[ShownState]:
@@ -77,8 +90,11 @@ def gated(evidence: Evidence) -> Iterator[ShownState]:
 def untried(evidence: Evidence) -> Iterator[ShownState]:
     """Yield a state if no scheduler has tried the pod."""
     pod = evidence.pod
-    lacks = evidence.snapshot.unknown_fields_of(evidence.pod)
-    if pod.spec.node_name or pod.status.conditions or not lacks or unknown.CONDITIONS in lacks:
+    if pod.spec.node_name or pod.status.conditions:
+        return
+    # The pod must come from a text, and that text must be one that would show its conditions.
+    unknown_fields = evidence.snapshot.unknown_fields_of(pod)
+    if not unknown_fields or unknown.CONDITIONS in unknown_fields:
         return
     rows = (
         Row(Label.FOUND, "neither the condition PodScheduled nor an event, which a try leaves"),
@@ -89,57 +105,79 @@ def untried(evidence: Evidence) -> Iterator[ShownState]:
 
 
 def unready_nodes(evidence: Evidence) -> Iterator[ShownState]:
-    """Yield the pod's own node, or those that a taint or their state rules out."""
-    pod = evidence.pod
+    """Yield a state if the pod's own node is not Ready, or nodes that it may be waiting for."""
     nodes = evidence.cluster.nodes
     recorded = evidence.recorded
-    reasons = [reason.text for reason in recorded.reasons] if recorded else []
-    is_hidden = any(re.search(r"taint\(s\)|had taints", reason) for reason in reasons)
-    is_named = any(re.search("not.ready|unreachable", reason) for reason in reasons)
-    names = [pod.spec.node_name] if pod.spec.node_name else list(nodes)
-    down = [n for n in names if node_readiness(n, evidence.snapshot) in ("False", "Unknown")]
-    if not down or not (pod.spec.node_name or is_hidden or is_named or not reasons):
+    own_node = evidence.pod.spec.node_name
+    names = [own_node] if own_node else list(nodes)
+    unready = [
+        name for name in names if node_readiness(name, evidence.snapshot) in ("False", "Unknown")
+    ]
+    if not unready or not (own_node or _may_be_about_readiness(recorded)):
         return
-    first = nodes[down[0]].node
+
+    first = nodes[unready[0]].node
     origin = Origin.of(first, "status.conditions[Ready]")
-    state = f"{noun_and_names('node', down)} {inflect(len(down), 'is', 'are')} not Ready"
-    shown = partial(ShownState, kind=StateKind.NODE_NOT_READY, node=first.name)
     ready = next(condition for condition in first.status.conditions if condition.type == "Ready")
-    report = Reported.of_condition(first, ready)
-    quote = Row(
-        Label.REPORTED, f"{first.name} has {report.reason}{report.with_words}", source=origin
-    )
-    rows = (quote,) if ready.message else ()
-    if pod.spec.node_name or (recorded is not None and len(down) >= recorded.node_count):
-        yield shown(f"its {state}" if pod.spec.node_name else state, rows, origin=origin)
-    elif recorded is None and len(down) == len(nodes):
-        yield shown(f"{state}, and the input has no other", rows, origin=origin)
+    rows: tuple[Row, ...] = ()
+    if ready.message:
+        report = Reported.of_condition(first, ready)
+        text = f"{first.name} has {report.reason}{report.with_words}"
+        rows = (Row(Label.REPORTED, text, source=origin),)
+
+    clause = f"{noun_and_names('node', unready)} {inflect(len(unready), 'is', 'are')} not Ready"
+    make_state = partial(ShownState, kind=StateKind.NODE_NOT_READY, node=first.name)
+    if own_node:
+        yield make_state(f"its {clause}", rows, origin=origin)
+    elif recorded is not None and len(unready) >= recorded.node_count:
+        yield make_state(clause, rows, origin=origin)
+    elif recorded is None and len(unready) == len(nodes):
+        yield make_state(f"{clause}, and the input has no other", rows, origin=origin)
     else:
-        yield shown("", (Row(Label.NODES, state, source=origin), *rows))
+        # There are other nodes, so this is only a part of the cause, and not the headline.
+        yield make_state("", (Row(Label.NODES, clause, source=origin), *rows))
+
+
+def _may_be_about_readiness(recorded: RecordedMessage | None) -> bool:
+    """Return whether the scheduler's message leaves room for unready nodes as a reason."""
+    if recorded is None or not recorded.reasons:
+        return True
+    for reason in recorded.reasons:
+        # Some versions of the scheduler do not say which taints the nodes have.
+        has_unnamed_taint = re.search(r"taint\(s\)|had taints", reason.text)
+        if has_unnamed_taint or re.search("not.ready|unreachable", reason.text):
+            return True
+    return False
 
 
 def selected_nodes(evidence: Evidence) -> Iterator[ShownState]:
-    """Yield the taint of the nodes that meet the nodeSelector, if each of them has one."""
+    """Yield a state if each node that meets the pod's nodeSelector has an untolerated taint."""
     pod = evidence.pod
     recorded = evidence.recorded
-    wanted = pod.spec.node_selector.items()
+    selector = pod.spec.node_selector
+    if pod.spec.node_name or recorded is None or not selector:
+        return
     selected = evidence.target_pools.access.selected
-    nodes = [n.node for n in evidence.cluster.nodes.values() if wanted and n.name in selected]
-    taints = [untolerated_taints(node.spec.taints, pod.spec.tolerations) for node in nodes]
-    if pod.spec.node_name or recorded is None or not (nodes and all(taints)):
+    nodes = [view.node for view in evidence.cluster.nodes.values() if view.name in selected]
+    taints_per_node = [untolerated_taints(node.spec.taints, pod.spec.tolerations) for node in nodes]
+    if not nodes or not all(taints_per_node):
         return
     # With a reason such as "Insufficient cpu", the pod has passed the taints of some other node.
-    passes = any(rank_of(reason.text, 0, 1) == OWN_NODES for reason in recorded.reasons)
-    name = nodes[0].name
-    key = taints[0][0].key
-    if passes or (
-        unknown.TOLERATIONS in evidence.snapshot.unknown_fields_of(pod) and key not in recorded.text
-    ):
+    # The counts 0 and 1 make the rank depend only on the reason's text.
+    if any(rank_of(reason.text, nodes=0, total=1) == OWN_NODES for reason in recorded.reasons):
         return
-    state = "is cordoned" if key == UNSCHEDULABLE.key else f"has the taint {key}"
-    labels = join_few_names([f"{label}={value}" for label, value in wanted])
+
+    name = nodes[0].name
+    taints = taints_per_node[0]
+    key = taints[0].key
+    # If the input does not show the pod's tolerations, only the scheduler can confirm the taint.
+    are_tolerations_unknown = unknown.TOLERATIONS in evidence.snapshot.unknown_fields_of(pod)
+    if are_tolerations_unknown and key not in recorded.text:
+        return
+    obstacle = "is cordoned" if key == UNSCHEDULABLE.key else f"has the taint {key}"
+    labels = join_few_names([f"{label}={value}" for label, value in selector.items()])
     yield ShownState(
-        f"node {name} meets its nodeSelector, but {state}",
+        f"node {name} meets its nodeSelector, but {obstacle}",
         (Row(Label.NEEDS, f"a node with {labels}"),),
         StateKind.NODE_TAINTED,
         Origin.of(nodes[0], unknown.TAINTS),

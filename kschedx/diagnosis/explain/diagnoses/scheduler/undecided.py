@@ -1,4 +1,11 @@
-"""The diagnoses for a pod about which the replay cannot decide."""
+"""Diagnoses for a pod of which kschedx cannot say whether it fits a node.
+
+kschedx *replays* the scheduler: it computes what the real one would decide (`evidence.attempt`).
+That replay has no result if it needs objects that were not read, such as the pod's claims, if the
+scheduler fails with an error, or if a plugin is not modelled. Such a pod is reported as "not
+checked" or as an error, and never as fitting. Each `recognize` returns None unless its diagnosis
+applies.
+"""
 
 from collections.abc import Collection, Iterable, Iterator
 from typing import Final, Self
@@ -35,7 +42,7 @@ _READ_TOGETHER: Final = tuple(
     )
 )
 """Sets of kinds that refer to each other. If one is missing, the user is told to fetch them all."""
-_STORAGE: Final = frozenset(("PersistentVolumeClaim", "PersistentVolume", "StorageClass"))
+_STORAGE_KINDS: Final = frozenset(("PersistentVolumeClaim", "PersistentVolume", "StorageClass"))
 """The storage kinds. They are fetched together, as a replay stops at the first that is missing."""
 
 
@@ -57,10 +64,11 @@ class KindsNotRead(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        is_held = evidence.attempt.held is not None and evidence.attempt.outcome is NOT_CHECKED
-        if evidence.situation is not Situation.NOT_CHECKED and not is_held:
+        # `held` is the verdict of a check that comes before the scheduler even tries the pod.
+        may_be_held = evidence.attempt.held is not None and evidence.attempt.outcome is NOT_CHECKED
+        if evidence.situation is not Situation.NOT_CHECKED and not may_be_held:
             return None
-        kinds = sorted({cause.kind for cause in _lacks(evidence)})
+        kinds = sorted({cause.kind for cause in _causes_of_unread_objects(evidence)})
         if not kinds or evidence.attempt.winners:
             return None
         return cls(tuple(kinds), forbidden=not evidence.snapshot.unread.isdisjoint(kinds))
@@ -81,8 +89,10 @@ class KindsNotRead(Diagnosis):
         return f"it was not checked, because no {kinds} objects were read"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        named = (cause.what for cause in _lacks(evidence) if cause.is_named)
-        if needed := join_few_names(list(dict.fromkeys(named))):
+        missing_objects = (
+            cause.what for cause in _causes_of_unread_objects(evidence) if cause.is_named
+        )
+        if needed := join_few_names(list(dict.fromkeys(missing_objects))):
             yield Row(Label.UNSURE, f"the answer depends on {needed}, which kschedx has not read")
         yield from recorded_rows(evidence)
 
@@ -90,22 +100,33 @@ class KindsNotRead(Diagnosis):
         return None
 
 
-def _lacks(evidence: Evidence) -> list[SnapshotLacks]:
+def _causes_of_unread_objects(evidence: Evidence) -> list[SnapshotLacks]:
+    """Return the causes that say that objects were not read.
+
+    If the replay met such a cause before it checked any node, those on the nodes are left out.
+    """
     early = [cause for cause in early_causes(evidence) if isinstance(cause, SnapshotLacks)]
     return early or evidence.causes.all(SnapshotLacks)
 
 
 def with_related(kinds: Iterable[str]) -> set[str]:
-    """Return the kinds, and those that are of no use without them."""
-    missing = set(kinds)
-    return missing.union(*(together for together in _READ_TOGETHER if missing & together))
+    """Return the kinds, together with the other kinds that have to be read along with them."""
+    result = set(kinds)
+    for related_kinds in _READ_TOGETHER:
+        if result & related_kinds:
+            result |= related_kinds
+    return result
 
 
 def resources_to_save(missing: Collection[str]) -> str:
     """Return what `kubectl get` must list if these kinds are missing, such as "pvc,pv,sc"."""
-    # Short names, and no templates unless they are needed, keep the command on one line.
-    kinds = with_related(missing) - {RESOURCE_CLAIM_TEMPLATE.name} | set(missing)
-    kinds |= _STORAGE if kinds & _STORAGE else set()
+    # To keep the command on one line, use short names, and list ResourceClaimTemplates only if
+    # they are what is missing.
+    kinds = with_related(missing)
+    if RESOURCE_CLAIM_TEMPLATE.name not in missing:
+        kinds.discard(RESOURCE_CLAIM_TEMPLATE.name)
+    if kinds & _STORAGE_KINDS:
+        kinds |= _STORAGE_KINDS
     return ",".join(
         kind.short[0] if kind.short and not kind.custom else kind.resource
         for kind in ALL
@@ -134,14 +155,18 @@ class SchedulerError(Diagnosis):
         return cls(evidence.attempt.error) if is_error else None
 
     def reason(self, evidence: Evidence) -> str:
-        return _first_clause(evidence) or "the scheduler fails with an error for it"
+        return _describe_error_cause(evidence) or "the scheduler fails with an error for it"
 
     def shared_reason(self, evidence: Evidence) -> str:
-        return _first_clause(evidence) or f"the scheduler fails with {quoted_error(self.error)}"
+        return (
+            _describe_error_cause(evidence)
+            or f"the scheduler fails with {quoted_error(self.error)}"
+        )
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         error = Row(Label.WHY, f"the error is {quoted_error(self.error)}")
-        yield error.as_detail() if _first_clause(evidence) else error
+        # If the headline names the cause in plain words, the raw error is only a detail.
+        yield error.as_detail() if _describe_error_cause(evidence) else error
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
         return STAYS
@@ -152,7 +177,7 @@ def quoted_error(error: str) -> str:
     return quoted(error.partition("\n")[0], _MAX_QUOTE_LENGTH)
 
 
-def _first_clause(evidence: Evidence) -> str:
+def _describe_error_cause(evidence: Evidence) -> str:
     """Return the cause of the error without its details; empty if the cause is unknown."""
     cause = evidence.attempt.error_cause
     return "" if cause is None else cause.clauses()[0]
@@ -175,9 +200,10 @@ class RuleNotReplayed(Diagnosis):
             return None
         if evidence.attempt.winners:
             return cls(evidence.attempt.may_reject)
-        causes = (*early_causes(evidence), *evidence.causes.all(Cause))
-        unchecked = (cause for cause in causes if cause.outcome is NOT_CHECKED)
-        rules = (c.what if isinstance(c, NotModelled) else c.sentence() for c in unchecked)
+        rules = []
+        for cause in (*early_causes(evidence), *evidence.causes.all(Cause)):
+            if cause.outcome is NOT_CHECKED:
+                rules.append(cause.what if isinstance(cause, NotModelled) else cause.sentence())
         return cls(tuple(dict.fromkeys(rules)))
 
     @classmethod
@@ -194,8 +220,8 @@ class RuleNotReplayed(Diagnosis):
         rules = join_few_names(self.rules)
         if evidence.attempt.winners:
             return f"it fits {fitting_nodes(evidence)}, but {rules} may reject it"
-        are = inflect(len(self.rules), "is", "are")
-        return f"it was not checked, because {rules} {are} not modelled"
+        verb = inflect(len(self.rules), "is", "are")
+        return f"it was not checked, because {rules} {verb} not modelled"
 
     def shared_reason(self, evidence: Evidence) -> str:
         return f"{join_few_names(self.rules)} may reject it, which was not checked"

@@ -1,4 +1,12 @@
-"""What the storage diagnoses share: a pod's claims, the places of their volumes, and rows."""
+"""The base class and the helpers of the diagnoses about a pod's PersistentVolumeClaims.
+
+They answer: which claims are unbound, is a volume really why the pod is Pending, and where is that
+volume? They also word shared rows, such as "Needs: a volume of class fast, with 10Gi".
+
+`evidence` holds the result of replaying the scheduler for the pod. `evidence.causes` has every
+reason for which each node rejects the pod, and `evidence.funnel` groups the nodes by their main
+reason. `evidence.attempt.winners` is not empty if the pod gets a node.
+"""
 
 from collections.abc import Iterator, Mapping
 from typing import Final, Self, TypeVar
@@ -42,6 +50,7 @@ from kschedx.replay.engine.causes.claims import (
 
 C = TypeVar("C", bound=Cause)
 GETS_VOLUME: Final = "the claim gets a volume"
+"""The text for the expected result of a fix for an unbound claim."""
 
 
 class ClaimDiagnosis(Diagnosis):
@@ -73,7 +82,7 @@ def claims_of(pod: Pod, snapshot: Snapshot) -> Iterator[tuple[str, PersistentVol
 
 
 def first_cause(evidence: Evidence, *kinds: type[C]) -> C | None:
-    """Return the first cause that has one of the types `kinds`."""
+    """Return the first cause of the types `kinds`; None if there is none or the pod gets a node."""
     if not evidence.pod.spec.volumes or evidence.attempt.winners:
         return None
     return next((cause for kind in kinds for cause in evidence.causes.all(kind)), None)
@@ -91,29 +100,35 @@ def unbound_claims(evidence: Evidence) -> list[PersistentVolumeClaim]:
 
 def next_obstacle_rows(evidence: Evidence) -> Iterator[Row]:
     """Yield a row if the scheduler would stop at another claim once this one is repaired."""
-    also = evidence.also_blocked
-    for cause in also.rejection[:1] if also is not None else ():
-        yield Row(Label.THEN, f"it stays Pending: {cause.message}", is_replayed=True)
+    also_blocked = evidence.also_blocked
+    if also_blocked is not None and also_blocked.rejection:
+        next_cause = also_blocked.rejection[0]
+        yield Row(Label.THEN, f"it stays Pending: {next_cause.message}", is_replayed=True)
 
 
 def is_from_template(claim: str, evidence: Evidence) -> bool:
-    """Return whether the claim ("namespace/name") comes from the set's volumeClaimTemplates."""
+    """Return whether a claim ("namespace/name") comes from a StatefulSet's volumeClaimTemplates."""
     pod = evidence.pod
     return workload_kind(pod.metadata.controller).has_ordinals and is_own_claim(claim, pod)
 
 
 def wanted_volume(claim: PersistentVolumeClaim, classless: str = "without a class") -> str:
-    """Return words such as "of class fast, with 10Gi and ReadWriteOnce". Pasted text has fewer."""
+    """Describe the volume that a claim asks for: "of class fast, with 10Gi and ReadWriteOnce".
+
+    `classless` replaces "of class ..." for a claim without a StorageClass. A claim from pasted
+    output of kubectl may lack its size and access modes, which are then left out.
+    """
     requests = claim.spec.resources.requests
     needs = [show_bytes(storage_bytes(requests))] if requests else []
     needs += claim.spec.access_modes
     if claim.spec.volume_mode == "Block":
         needs.append("volumeMode Block")
-    if labels := [
-        describe_requirement(failure) for failure in unmet_labels(claim.spec.selector, {})
-    ]:
+    # Against no labels at all, every requirement that asks for a label is unmet.
+    labels = [describe_requirement(rule) for rule in unmet_labels(claim.spec.selector, {})]
+    if labels:
         needs.append(f"the {noun_and_names('label', labels)}")
-    of_class = f"of class {storage_class_name(claim)}" if storage_class_name(claim) else classless
+    class_name = storage_class_name(claim)
+    of_class = f"of class {class_name}" if class_name else classless
     return f"{of_class}, with {join_all(needs)}" if needs else of_class
 
 
@@ -133,13 +148,18 @@ def decisive_volume_problems(evidence: Evidence, *kinds: type[C]) -> dict[str, C
     causes = evidence.causes
     if evidence.attempt.feasible:
         return {}  # a batch scheduler may refuse a pod that fits a node
-    found = {node: cause for kind in kinds for node, cause in reversed(causes.on_nodes(kind))}
-    if not found:
+    problems: dict[str, C] = {}
+    for kind in kinds:
+        # In reverse, so that a node's first cause of this kind is the one that stays.
+        problems.update(reversed(causes.on_nodes(kind)))
+    if not problems:
         return {}
-    alone = any(all(isinstance(c, kinds) for c in causes.by_node[node]) for node in found)
-    if not alone and len(found) < len(causes.by_node):
+    is_only_obstacle_somewhere = any(
+        all(isinstance(cause, kinds) for cause in causes.by_node[node]) for node in problems
+    )
+    if not is_only_obstacle_somewhere and len(problems) < len(causes.by_node):
         return {}
-    return {node: found[node] for node in causes.by_node if node in found}
+    return {node: problems[node] for node in causes.by_node if node in problems}  # in node order
 
 
 def on_usable_nodes(evidence: Evidence, kind: type[C]) -> dict[str, C]:
@@ -148,8 +168,9 @@ def on_usable_nodes(evidence: Evidence, kind: type[C]) -> dict[str, C]:
     An example is the limit of attached volumes. A node is usable if the pod may run on it, and it
     is neither cordoned nor unhealthy.
     """
-    left = evidence.left if evidence.pod.spec.volumes else ()
-    groups = [group for group in left if group.stage is not FunnelStage.STATE]
+    if not evidence.pod.spec.volumes:
+        return {}
+    groups = [group for group in evidence.left if group.stage is not FunnelStage.STATE]
     return evidence.funnel.common_causes(kind, groups) if groups else {}
 
 
@@ -159,9 +180,13 @@ def other_groups(evidence: Evidence, excluded: Mapping[str, Cause]) -> list[Reje
 
 
 def other_node_rows(evidence: Evidence, excluded: Mapping[str, Cause]) -> Iterator[Row]:
-    """Yield why the nodes outside `excluded` reject the pod. Its own pools come before others."""
+    """Yield rows on why the nodes outside `excluded` reject the pod.
+
+    Nodes of pools that the pod is not meant for are left out, unless there are no others.
+    """
     nodes = evidence.causes.by_node.keys() - excluded
-    return rejection_rows(nodes - evidence.funnel.foreign or nodes, evidence)
+    nodes_of_own_pools = nodes - evidence.funnel.foreign
+    return rejection_rows(nodes_of_own_pools or nodes, evidence)
 
 
 class VolumeLocation(Record):
@@ -178,18 +203,23 @@ class VolumeLocation(Record):
         """Return the location of the volume that `cause` reports as unreachable."""
         if isinstance(cause, VolumeInOtherZone):
             return cls(cause.label, cause.wanted)
-        values: dict[str, dict[str, None]] = {}
+        values_by_key: dict[str, list[str]] = {}
         for term in cause.terms:
             for rule in term.match_expressions:
                 if rule.operator == IN and any(rule.values):
-                    values.setdefault(rule.key, {}).update(dict.fromkeys(filter(None, rule.values)))
-        places = (
-            cls(key, tuple(named), _names_a_node(key, snapshot)) for key, named in values.items()
+                    values_by_key.setdefault(rule.key, []).extend(filter(None, rule.values))
+        locations = [
+            cls(key, tuple(dict.fromkeys(values)), _is_per_node_label(key, snapshot))
+            for key, values in values_by_key.items()
+        ]
+        # Prefer a node to a zone, and a zone to any other label.
+        return min(
+            locations, key=lambda place: (not place.is_local, not place.is_zone), default=cls()
         )
-        return min(places, key=lambda p: (not p.is_local, not p.is_zone), default=cls())
 
     @property
     def is_zone(self) -> bool:
+        """Whether the label is that of a zone or a region, such as topology.kubernetes.io/zone."""
         return topology_word(self.key) in ("zone", "region") and "/" in self.key
 
     def __str__(self) -> str:
@@ -201,15 +231,24 @@ class VolumeLocation(Record):
         return f"on nodes with {self.key}={names}" if self.key else "on certain nodes"
 
 
-def _names_a_node(key: str, snapshot: Snapshot) -> bool:
-    nodes = snapshot.all(Node).values()
-    return key.endswith(PER_NODE_SUFFIXES) or any(n.labels.get(key) == n.name for n in nodes)
+def _is_per_node_label(key: str, snapshot: Snapshot) -> bool:
+    """Return whether a node label identifies a single node, as kubernetes.io/hostname does."""
+    if key.endswith(PER_NODE_SUFFIXES):
+        return True
+    return any(node.labels.get(key) == node.name for node in snapshot.all(Node).values())
 
 
 def out_of_reach(evidence: Evidence) -> dict[str, VolumeOutOfReach | VolumeInOtherZone]:
-    """Map each node that cannot reach a bound volume to the reason, such as another zone."""
-    found = decisive_volume_problems(evidence, VolumeOutOfReach, VolumeInOtherZone)
-    return {n: c for n, c in found.items() if isinstance(c, VolumeOutOfReach | VolumeInOtherZone)}
+    """Map each node that cannot reach a bound volume to the reason, such as another zone.
+
+    The result is empty unless that is why the pod is Pending.
+    """
+    problems = decisive_volume_problems(evidence, VolumeOutOfReach, VolumeInOtherZone)
+    return {
+        node: cause
+        for node, cause in problems.items()
+        if isinstance(cause, VolumeOutOfReach | VolumeInOtherZone)  # only narrows the type
+    }
 
 
 def place_row(place: VolumeLocation, claim: str, evidence: Evidence) -> Row:
@@ -218,20 +257,32 @@ def place_row(place: VolumeLocation, claim: str, evidence: Evidence) -> Row:
 
 
 def unreachable_volume(evidence: Evidence) -> VolumeOutOfReach | VolumeInOtherZone | None:
-    """Return details on a volume of the pod that no node can reach; None if there is none."""
+    """Return the cause about a volume of the pod that no node can reach; None if there is none."""
     if not evidence.pod.spec.volumes or evidence.attempt.winners:
         return None
-    causes = evidence.causes
-    nodes = evidence.cluster.nodes
-    for cause in {cause.volume: cause for cause in causes.all(VolumeOutOfReach)}.values():
-        terms = parse_terms(cause.terms)
-        rejecting = {n for n, c in causes.on_nodes(VolumeOutOfReach) if c.volume == cause.volume}
-        untried = (node for name, node in nodes.items() if name not in causes.by_node)
-        reaching = (satisfies_volume_affinity(terms, node.labels) for node in untried)
-        if len(rejecting) == len(causes.by_node) and not any(reaching):
+    cause_by_volume = {cause.volume: cause for cause in evidence.causes.all(VolumeOutOfReach)}
+    for cause in cause_by_volume.values():
+        if _matches_no_node(cause, evidence):
             return cause
-    zoned = causes.on_nodes(VolumeInOtherZone)
-    for _, first in zoned[:1]:
-        if len({node for node, c in zoned if c.volume == first.volume}) == len(nodes):
-            return first
-    return None
+
+    # A volume can also be confined by its zone labels, and not by a node affinity.
+    zone_causes = evidence.causes.on_nodes(VolumeInOtherZone)
+    if not zone_causes:
+        return None
+    _, first = zone_causes[0]
+    rejecting = {node for node, other in zone_causes if other.volume == first.volume}
+    return first if len(rejecting) == len(evidence.cluster.nodes) else None
+
+
+def _matches_no_node(cause: VolumeOutOfReach, evidence: Evidence) -> bool:
+    """Return whether no node of the cluster satisfies the node affinity of a cause's volume."""
+    terms = parse_terms(cause.terms)
+    causes = evidence.causes
+    rejecting = {
+        node for node, other in causes.on_nodes(VolumeOutOfReach) if other.volume == cause.volume
+    }
+    if len(rejecting) != len(causes.by_node):
+        return False
+    # The scheduler has not evaluated the nodes that the pod excludes by name, so check them here.
+    skipped = (node for name, node in evidence.cluster.nodes.items() if name not in causes.by_node)
+    return not any(satisfies_volume_affinity(terms, node.labels) for node in skipped)

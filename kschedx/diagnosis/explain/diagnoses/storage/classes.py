@@ -1,4 +1,13 @@
-"""The diagnoses for a StorageClass that is missing, creates no volume, or excludes the nodes."""
+"""Diagnoses for a pod whose claim gets no volume because of its StorageClass.
+
+The claim has no class and there is no default, the class does not exist, its allowedTopologies
+exclude the usable nodes, or it has no provisioner and no existing volume matches.
+
+`evidence` holds the result of replaying the scheduler for the pod, and each `recognize` returns
+None unless its diagnosis applies. `reason` is the clause for the headline, and `shared_reason` is a
+more general one, by which the list of all Pending pods groups its pods. *Remarks* are extra facts
+for `--details`, which are collected even if the pod gets another diagnosis.
+"""
 
 from collections.abc import Iterator
 from typing import Final, Self
@@ -64,19 +73,25 @@ class ClassDiagnosis(ClaimDiagnosis):
     """The StorageClasses whose provisioner is probably installed."""
 
     def class_rows(self, snapshot: Snapshot, wanted: str = "") -> Iterator[Row]:
-        """Yield the classes that exist, the nearest to `wanted` first, and why none works."""
+        """Yield the classes that exist, the most similar to `wanted` first, and why none works."""
         names = nearest_first(wanted, snapshot.all(StorageClass))
-        classes = (
-            f"{inflect(len(names), 'only StorageClass', 'StorageClasses')} {join_names(names)}"
-        )
-        yield Row(Label.FOUND, classes if names else "no StorageClass at all")
-        if absent := self.without_driver(snapshot):
-            driver = driver_of(absent, snapshot)
-            yield Row(Label.FOUND, f"no node has registered {driver}, the driver of {absent.name}")
+        if names:
+            noun = inflect(len(names), "only StorageClass", "StorageClasses")
+            yield Row(Label.FOUND, f"{noun} {join_names(names)}")
+        else:
+            yield Row(Label.FOUND, "no StorageClass at all")
+        if broken := self.without_driver(snapshot):
+            driver = driver_of(broken, snapshot)
+            yield Row(Label.FOUND, f"no node has registered {driver}, the driver of {broken.name}")
 
     def without_driver(self, snapshot: Snapshot) -> StorageClass | None:
-        classes = () if self.usable_classes else sorted(snapshot.all(StorageClass).items())
-        return next((item for _, item in classes if is_absent(item, snapshot)), None)
+        """Return a class whose CSI driver no node has registered, if there is no usable class."""
+        if self.usable_classes:
+            return None
+        for _, storage_class in sorted(snapshot.all(StorageClass).items()):
+            if is_absent(storage_class, snapshot):
+                return storage_class
+        return None
 
 
 def list_classes(snapshot: Snapshot) -> str:
@@ -100,9 +115,13 @@ class NoDefaultClass(ClassDiagnosis):
     def recognize(cls, evidence: Evidence) -> Self | None:
         snapshot = evidence.snapshot
         for claim in unbound_claims(evidence):
-            is_open = claim.takes_default and not claim.spec.volume_name
-            if is_open and not free_volume(claim, snapshot):
-                defaults = (c.name for c in snapshot.all(StorageClass).values() if c.is_default)
+            needs_default = claim.takes_default and not claim.spec.volume_name
+            # A claim without a class can still bind to an existing volume that has none either.
+            if needs_default and not free_volume(claim, snapshot):
+                classes = snapshot.all(StorageClass).values()
+                defaults = [
+                    storage_class.name for storage_class in classes if storage_class.is_default
+                ]
                 return cls(key_of(claim), usable_classes(snapshot), min(defaults, default=""))
         return None
 
@@ -112,7 +131,9 @@ class NoDefaultClass(ClassDiagnosis):
         classes = snapshot.all(StorageClass).values()
         for cause in dict.fromkeys(evidence.causes.all(ClaimNotBound)):
             if not cause.storage_class and not cause.volume:
-                defaults = sorted(item.name for item in classes if item.is_default)
+                defaults = sorted(
+                    storage_class.name for storage_class in classes if storage_class.is_default
+                )
                 names = join_names(defaults)
                 default = f"the default is {names}" if defaults else "none is the default"
                 yield make_remark(
@@ -146,6 +167,7 @@ class NoDefaultClass(ClassDiagnosis):
         yield from next_obstacle_rows(evidence)
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
+        """Yield the need for the controller manager, which assigns the default class."""
         if default := evidence.snapshot.get(StorageClass, self.default_class):
             yield controller_need(evidence, self.item(evidence), default)
 
@@ -175,7 +197,8 @@ class ClassMissing(ClassDiagnosis):
                 continue
             # Volumes that are created by hand need only the name of a class, not the object.
             volumes = snapshot.all(PersistentVolume).values()
-            if not any(volume_class(v) == name and v.status.phase != "Bound" for v in volumes):
+            unbound_volumes = (volume for volume in volumes if volume.status.phase != "Bound")
+            if not any(volume_class(volume) == name for volume in unbound_volumes):
                 return cls(key_of(claim), usable_classes(snapshot), name)
         return None
 
@@ -188,8 +211,7 @@ class ClassMissing(ClassDiagnosis):
                 if _reports_unbound_claim(evidence.attempt):
                     message += (
                         "; the scheduler treats a missing class as Immediate, "
-                        'hence "immediate" in its '
-                        "message"
+                        'hence "immediate" in its message'
                     )
                 yield make_remark(
                     "class-unknown",
@@ -214,8 +236,11 @@ def _reports_unbound_claim(attempt: Attempt) -> bool:
     """
     verdicts = (attempt.prefilter, *(trace.first for trace in attempt.traces.values()))
     for verdict in filter(None, verdicts):
-        certain = (cause for cause in verdict.causes if cause.outcome > FilterResult.NOT_CHECKED)
-        if isinstance(next(certain, None), ClaimNotBound):
+        # The outcomes above NOT_CHECKED are definite rejections.
+        certain_causes = (
+            cause for cause in verdict.causes if cause.outcome > FilterResult.NOT_CHECKED
+        )
+        if isinstance(next(certain_causes, None), ClaimNotBound):
             return True
     return False
 
@@ -238,24 +263,26 @@ class ClassTopology(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        for cause in decisive_volume_problems(evidence, TopologyNotAllowed).values():
-            return cls(cause.claim, cause.storage_class, cause.wanted)
-        return None
+        cause = next(iter(decisive_volume_problems(evidence, TopologyNotAllowed).values()), None)
+        return None if cause is None else cls(cause.claim, cause.storage_class, cause.wanted)
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         allowed = join_few_names(self.allowed, "or") or "of no node"
         yield Row(Label.NEEDS, f"a new volume for claim {evidence.name(self.claim)}")
         yield Row(Label.FOUND, f"the class has the allowedTopologies {allowed}")
         excluded = decisive_volume_problems(evidence, TopologyNotAllowed)
-        if labels := sorted({label for cause in excluded.values() for label in cause.has}):
-            nodes = named_or_counted([*excluded], evidence)
-            have = inflect(len(excluded), "has", "have")
-            yield Row(Label.NODES, f"{nodes} {have} {join_few_names(labels, 'or')}")
+        # Show the values that the excluded nodes have for the class's topology labels.
+        labels = sorted({label for cause in excluded.values() for label in cause.has})
+        if labels:
+            nodes = named_or_counted(list(excluded), evidence)
+            verb = inflect(len(excluded), "has", "have")
+            yield Row(Label.NODES, f"{nodes} {verb} {join_few_names(labels, 'or')}")
         yield from other_node_rows(evidence, excluded)
 
 
 _MAX_VOLUMES: Final = 3
-_TURNS_OFF: Final = 'has storageClassName "", which turns off the default StorageClass'
+"""The number of almost matching volumes that get a remark, for each claim."""
+_TURNS_OFF_DEFAULT: Final = 'has storageClassName "", which turns off the default StorageClass'
 
 
 class NoMatchingVolume(ClassDiagnosis):
@@ -279,25 +306,33 @@ class NoMatchingVolume(ClassDiagnosis):
             storage_class = snapshot.get(StorageClass, storage_class_name(claim))
             if claim.spec.volume_name or storage_class is None or is_static(storage_class):
                 return cls(key_of(claim), usable_classes(snapshot), storage_class_name(claim))
+        # With WaitForFirstConsumer, the scheduler looks for a matching volume on each node.
         if causes := decisive_volume_problems(evidence, NoVolumeToBind):
             cause = next(iter(causes.values()))
-            others = len(evidence.causes.by_node) - len(causes)
-            return cls(cause.claim, usable_classes(snapshot), cause.storage_class, others)
+            nodes_with_volume = len(evidence.causes.by_node) - len(causes)
+            return cls(
+                cause.claim, usable_classes(snapshot), cause.storage_class, nodes_with_volume
+            )
         return None
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
         for key in dict.fromkeys(cause.claim for cause in evidence.causes.all(NoVolumeToBind)):
             claim = evidence.snapshot.all(PersistentVolumeClaim)[key]
-            for volume, found in nearest_volumes(claim, evidence.snapshot)[:_MAX_VOLUMES]:
+            for volume, differences in nearest_volumes(claim, evidence.snapshot)[:_MAX_VOLUMES]:
+                # Each difference from the claim is a phrase, with the facts behind it.
+                phrases = [phrase for phrase, _ in differences]
+                all_facts = {
+                    name: value for _, facts in differences for name, value in facts.items()
+                }
                 yield make_remark(
                     "nearest-volume",
-                    f"PersistentVolume {volume.name} {join_names([text for text, _ in found])}",
+                    f"PersistentVolume {volume.name} {join_names(phrases)}",
                     volume,
                     claim,
                     volume=volume.name,
                     claim=key,
-                    **{name: value for _, each in found for name, value in each.items()},
+                    **all_facts,
                 )
 
     def reason(self, evidence: Evidence) -> str:
@@ -306,11 +341,12 @@ class NoMatchingVolume(ClassDiagnosis):
         if self.binds_soon(evidence) or not evidence.snapshot.read(PersistentVolume):
             return f"its claim {self.name} is not bound to a volume yet"
         claim = self.item(evidence)
-        if named := claim.spec.volume_name:
-            return f"its claim {self.name} cannot bind to PersistentVolume {named}"
+        if volume_name := claim.spec.volume_name:
+            return f"its claim {self.name} cannot bind to PersistentVolume {volume_name}"
         if default := default_turned_off(claim, evidence.snapshot):
-            return f"its claim {self.name} {_TURNS_OFF} {default}"
-        for volume, _ in nearest_volumes(claim, evidence.snapshot)[:1]:
+            return f"its claim {self.name} {_TURNS_OFF_DEFAULT} {default}"
+        if nearest := nearest_volumes(claim, evidence.snapshot):
+            volume, _ = nearest[0]
             labels = labels_to_add(claim, volume)
             if labels and not free_volume(claim, evidence.snapshot):
                 return (
@@ -324,10 +360,10 @@ class NoMatchingVolume(ClassDiagnosis):
         if self.nodes_with_volume:
             groups = other_groups(evidence, decisive_volume_problems(evidence, NoVolumeToBind))
             is_full = all(group.stage is FunnelStage.CAPACITY for group in groups)
-            why = "are too full" if is_full else "cannot take it"
-            return f"the nodes with a free volume {of_class} {why}"
+            obstacle = "are too full" if is_full else "cannot take it"
+            return f"the nodes with a free volume {of_class} {obstacle}"
         if default := default_turned_off(self.item(evidence), evidence.snapshot):
-            return f"its claim {_TURNS_OFF} {default}"
+            return f"its claim {_TURNS_OFF_DEFAULT} {default}"
         return f"its claim waits for a PersistentVolume {of_class}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
@@ -351,6 +387,7 @@ class NoMatchingVolume(ClassDiagnosis):
         if self.binds_soon(evidence):
             volumes = evidence.snapshot.all(PersistentVolume).values()
             free = (volume for volume in volumes if volume.status.phase != "Bound")
+            # The controller manager does the binding. Its time runs since all these objects exist.
             yield controller_need(evidence, self.item(evidence), *free)
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
@@ -362,7 +399,10 @@ class NoMatchingVolume(ClassDiagnosis):
         return STAYS if evidence.snapshot.read(PersistentVolume) else None
 
     def binds_soon(self, evidence: Evidence) -> bool:
-        """Return whether a volume matches the claim and is bound to it without the scheduler."""
+        """Return whether a volume matches, so that Kubernetes should bind the claim by itself.
+
+        This is False for a claim that waits for the scheduler to choose a node first.
+        """
         claim = self.item(evidence)
         if claim not in unbound_claims(evidence):
             return False
@@ -372,26 +412,34 @@ class NoMatchingVolume(ClassDiagnosis):
         return bool(free_volume(claim, evidence.snapshot))
 
     def _named_volume_row(self, evidence: Evidence) -> Row:
+        """Return the row on the volume that the claim asks for in its volumeName."""
         claim = self.item(evidence)
         volume = evidence.snapshot.get(PersistentVolume, claim.spec.volume_name)
-        state = "does not exist" if volume is None else mismatch(claim, volume) or "matches"
+        state = "does not exist" if volume is None else (mismatch(claim, volume) or "matches")
         return Row(Label.FOUND, f"volume {claim.spec.volume_name}, the claim's volumeName, {state}")
 
     def _existing_volume_rows(self, evidence: Evidence) -> Iterator[Row]:
+        """Yield rows on the volumes that match the claim, or else on the one that comes closest."""
         claim = self.item(evidence)
         snapshot = evidence.snapshot
         if self.nodes_with_volume:
-            without = decisive_volume_problems(evidence, NoVolumeToBind)
-            nodes = [node for node in evidence.causes.by_node if node not in without]
+            without_volume = decisive_volume_problems(evidence, NoVolumeToBind)
+            nodes = [node for node in evidence.causes.by_node if node not in without_volume]
             yield Row(Label.FOUND, f"such a volume only on {named_or_counted(nodes, evidence)}")
-            yield from other_node_rows(evidence, without)
-        elif free := free_volume(claim, snapshot):
-            if self.binds_soon(evidence):
-                yield Row(Label.FOUND, f"volume {free}, which matches")
-            elif sum(not c.spec.volume_name for _, c in claims_of(evidence.pod, snapshot)) <= 1:
-                text = (
-                    f"volume {free} matches, but its node affinity allows none of the pod's nodes"
-                )
-                yield Row(Label.FOUND, text)
-        else:
+            yield from other_node_rows(evidence, without_volume)
+            return
+
+        volume = free_volume(claim, snapshot)
+        if not volume:
             yield from list(nearest_rows(claim, evidence)) or [Row(Label.FOUND, "no such volume")]
+            return
+        if self.binds_soon(evidence):
+            yield Row(Label.FOUND, f"volume {volume}, which matches")
+            return
+        # With several unbound claims, another one may need this volume. So blame the volume's node
+        # affinity only if there is no other.
+        claims = claims_of(evidence.pod, snapshot)
+        unbound_count = sum(not pod_claim.spec.volume_name for _, pod_claim in claims)
+        if unbound_count <= 1:
+            text = f"volume {volume} matches, but its node affinity allows none of the pod's nodes"
+            yield Row(Label.FOUND, text)
