@@ -204,7 +204,8 @@ def _declared_diagnosis(name, proposer):
     if isinstance(proposer, type) and issubclass(proposer, Proposer):
         return inspect.get_annotations(proposer, eval_str=True).get("diagnosis")
     if name.endswith("_steps") and not name.startswith("_"):
-        return inspect.get_annotations(proposer, eval_str=True).get("found")
+        first_parameter_type, *_ = inspect.get_annotations(proposer, eval_str=True).values()
+        return first_parameter_type
     return None
 
 

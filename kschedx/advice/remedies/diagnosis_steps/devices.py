@@ -1,4 +1,11 @@
-"""The fixes for a pod that does not get the devices that it claims."""
+"""The fixes for a pod that does not get the devices of its ResourceClaims (DRA).
+
+A diagnosis says why a pod is Pending, for example because its claim names a DeviceClass that does
+not exist. Each `*_steps` function takes one type of diagnosis, with the `Evidence` (all that is
+known about the pod), and yields manual steps: advice that kschedx cannot test in a simulation. In
+the suggested diffs, words in capitals, such as DEVICE_CLASS, are placeholders for the user to fill
+in.
+"""
 
 from collections.abc import Iterator
 from typing import Final
@@ -49,28 +56,35 @@ from kschedx.replay.engine.causes.device_findings import (
 
 # The fixes for a device claim that is missing, invalid or not usable for the pod.
 
-_ONE_DEVICE: Final = {
+_EXAMPLE_CLAIM_SPEC: Final = {
     "devices": {"requests": [{"name": "device", "exactly": {"deviceClassName": "DEVICE_CLASS"}}]}
 }
+"""The spec of a minimal claim, which the user gets as an example for a missing claim."""
 
 
-def _own_claim_diff(claim: str, evidence: Evidence) -> Diff:
-    """Return the change with which the pod gets a claim from a template, in place of this one."""
-    shared = {"resourceClaimName": claim.partition("/")[2]}
-    own = {"resourceClaimTemplateName": "TEMPLATE_WITH_ITS_SPEC"}
-    return spec_diff(evidence, shared, own, "resourceClaims[*]")
+def _own_claim_diff(claim_key: str, evidence: Evidence) -> Diff:
+    """Return the change that replaces a shared claim in the pod's spec with a claim template.
+
+    `claim_key` is the "namespace/name" of the shared claim.
+    """
+    shared_claim = {"resourceClaimName": claim_key.partition("/")[2]}
+    own_claim = {"resourceClaimTemplateName": "TEMPLATE_WITH_ITS_SPEC"}
+    return spec_diff(evidence, shared_claim, own_claim, "resourceClaims[*]")
 
 
 def device_claim_not_created_steps(
-    found: DeviceClaimNotCreated, evidence: Evidence
+    diagnosis: DeviceClaimNotCreated, evidence: Evidence
 ) -> Iterator[ManualStep]:
+    """Yield the steps that correct the name of the ResourceClaimTemplate, or create it."""
     pod = evidence.pod
-    if found.similar:
-        edit = CorrectValue("resourceClaimTemplateName", found.template, found.similar)
+    if diagnosis.similar:
+        edit = CorrectValue("resourceClaimTemplateName", diagnosis.template, diagnosis.similar)
         yield edit_step(edit, evidence)
-    if found.exists is False:
-        action = f"Create ResourceClaimTemplate {found.template} in namespace {pod.namespace}"
-        diff = new_object("ResourceClaimTemplate", found.template, _ONE_DEVICE, "spec.spec")
+    if diagnosis.exists is False:  # None means that the templates were not read
+        action = f"Create ResourceClaimTemplate {diagnosis.template} in namespace {pod.namespace}"
+        diff = new_object(
+            "ResourceClaimTemplate", diagnosis.template, _EXAMPLE_CLAIM_SPEC, "spec.spec"
+        )
         yield ManualStep(
             action, result="the pod gets its claim", remedy=RemedyKind.CREATE_MISSING, diff=diff
         ).with_check(
@@ -79,33 +93,36 @@ def device_claim_not_created_steps(
 
 
 def device_class_missing_steps(
-    found: DeviceClassMissing, evidence: Evidence
+    diagnosis: DeviceClassMissing, evidence: Evidence
 ) -> Iterator[ManualStep]:
-    if not closest_names(found.device_class, found.classes):
+    """Yield the advice to install the driver, unless the name of the DeviceClass may be a typo."""
+    if not closest_names(diagnosis.device_class, diagnosis.classes):
         yield ManualStep(
-            f"Install the driver that provides DeviceClass {found.device_class}",
+            f"Install the driver that provides DeviceClass {diagnosis.device_class}",
             confirm=kubectl("get", "deviceclasses"),
-            look_for=found.device_class,
+            look_for=diagnosis.device_class,
             result="the scheduler can look for such devices",
             remedy=RemedyKind.REPAIR_COMPONENT,
         )
 
 
 def devices_out_of_reach_steps(
-    found: DevicesOutOfReach, evidence: Evidence
+    diagnosis: DevicesOutOfReach, evidence: Evidence
 ) -> Iterator[ManualStep]:
-    if found.pods:
+    """Yield the advice for an allocated claim whose devices are on nodes that the pod can't use."""
+    if diagnosis.pods:
         action = "Give the pod a claim of its own, if it need not share these devices"
         result = "the pod can get devices on another node"
-        diff = _own_claim_diff(found.claim, evidence)
+        diff = _own_claim_diff(diagnosis.claim, evidence)
         yield ManualStep(action, result=result, remedy=RemedyKind.RELAX_RULE, diff=diff).with_check(
-            checks.manifest("resourceclaim", found.claim, "its spec, to copy")
+            checks.manifest("resourceclaim", diagnosis.claim, "its spec, to copy")
         )
     else:
+        # The scheduler deallocates a claim that no pod uses, and then tries again.
         yield advise_waiting("Wait for the scheduler's next attempt")
 
 
-_STEPS: Final = {
+_ACTION_BY_CAUSE: Final = {
     devices.DeviceClaimNotFound.code: "Create ResourceClaim {name} in namespace {namespace}, or "
     "correct its name in the pod",
     devices.DeviceClaimBeingDeleted.code: "Create ResourceClaim {name} again once it is gone",
@@ -116,86 +133,96 @@ _STEPS: Final = {
     devices.DeviceNotReady.code: "Read the log of the device's driver",
     devices.OptionalOperationsMissing.code: "Upgrade the kubelets of the nodes with the devices",
 }
-"""The advice for each type of cause. For any other type, the advice is to correct the claim."""
+"""The instruction for each reason why a claim is unusable, by the code of that cause."""
 
 
 def device_claim_unusable_steps(
-    found: DeviceClaimUnusable, evidence: Evidence
+    diagnosis: DeviceClaimUnusable, evidence: Evidence
 ) -> Iterator[ManualStep]:
-    namespace, _, name = found.claim.partition("/")
-    if found.cause == devices.DeviceClaimOfAnotherPod.code:
+    """Yield the step for a ResourceClaim that is missing, being deleted, or otherwise unusable."""
+    cause = diagnosis.cause
+    if cause == devices.DeviceClaimOfAnotherPod.code:
         yield recreate_step(evidence, result="the new pod gets its own claim")
-    elif found.cause != devices.LeftoverClaim.code:
-        diffs = {
-            devices.DeviceClaimNotFound.code: new_object("ResourceClaim", name, _ONE_DEVICE),
-            devices.MappedClaimInUse.code: _own_claim_diff(found.claim, evidence),
-        }
-        action = _STEPS.get(found.cause, "Correct ResourceClaim {name}, and create it again")
-        yield ManualStep(
-            action.format(name=name, namespace=namespace),
-            confirm=kubectl("get", "resourceclaims", "-n", namespace),
-            look_for=f"the state of {name}",
-            diff=diffs.get(found.cause),
-            result="" if found.cause in OF_DRIVER else "the scheduler can use the pod's claim",
-            remedy=RemedyKind.CREATE_MISSING,
-        )
+        return
+    if cause == devices.LeftoverClaim.code:
+        return  # the scheduler has created this claim, and removes it by itself
 
-
-def device_claim_full_steps(found: DeviceClaimFull, evidence: Evidence) -> Iterator[ManualStep]:
-    action = "Create a second claim for the further pods"
-    old = found.claim.partition("/")[2]
-    names = {"resourceClaimName": old}, {"resourceClaimName": "SECOND_CLAIM"}
-    diff = spec_diff(evidence, *names, "resourceClaims[*]")
+    namespace, _, name = diagnosis.claim.partition("/")
+    diff_by_cause = {
+        devices.DeviceClaimNotFound.code: new_object("ResourceClaim", name, _EXAMPLE_CLAIM_SPEC),
+        devices.MappedClaimInUse.code: _own_claim_diff(diagnosis.claim, evidence),
+    }
+    action = _ACTION_BY_CAUSE.get(cause, "Correct ResourceClaim {name}, and create it again")
     yield ManualStep(
-        action,
+        action.format(name=name, namespace=namespace),
+        confirm=kubectl("get", "resourceclaims", "-n", namespace),
+        look_for=f"the state of {name}",
+        diff=diff_by_cause.get(cause),
+        # For a fault of the driver, the step only reads a log, and so promises no result.
+        result="" if cause in OF_DRIVER else "the scheduler can use the pod's claim",
+        remedy=RemedyKind.CREATE_MISSING,
+    )
+
+
+def device_claim_full_steps(diagnosis: DeviceClaimFull, evidence: Evidence) -> Iterator[ManualStep]:
+    """Yield the advice for a claim that is already used by as many pods as the API allows."""
+    before = {"resourceClaimName": diagnosis.claim.partition("/")[2]}
+    after = {"resourceClaimName": "SECOND_CLAIM"}
+    yield ManualStep(
+        "Create a second claim for the further pods",
         result="they can be bound to their nodes",
         remedy=RemedyKind.CREATE_MISSING,
-        diff=diff,
-    ).with_check(checks.manifest("resourceclaim", found.claim, "its spec, to copy"))
+        diff=spec_diff(evidence, before, after, "resourceClaims[*]"),
+    ).with_check(checks.manifest("resourceclaim", diagnosis.claim, "its spec, to copy"))
 
 
 # The fixes for nodes that have no suitable device free for the pod's claims.
 
 
 def no_devices_published_steps(
-    found: NoDevicesPublished, evidence: Evidence
+    diagnosis: NoDevicesPublished, evidence: Evidence
 ) -> Iterator[ManualStep]:
-    driver = join_few_names(found.drivers) or f"of class {found.device_class}"
+    """Yield the advice to check the driver, which has published no devices for the pod."""
+    driver = join_few_names(diagnosis.drivers) or f"of class {diagnosis.device_class}"
     yield ManualStep(
         f"Check that the driver {driver} runs on nodes with such devices, and read its log",
         confirm=kubectl("get", "resourceslices"),
         look_for="a slice of that driver for each such node",
         changes=False,
+        # The pod may not use some nodes, so its own rules could be at fault, and not the driver.
         is_guess=bool(evidence.funnel.excluded),
     )
 
 
-def unsuitable_devices_steps(found: UnsuitableDevices, evidence: Evidence) -> Iterator[ManualStep]:
-    slices = kubectl("get", "resourceslices", "-o", "yaml")
-    usable = "the claim can get these devices"
+def unsuitable_devices_steps(
+    diagnosis: UnsuitableDevices, evidence: Evidence
+) -> Iterator[ManualStep]:
+    """Yield the step against the most common reason why the devices do not suit the claim."""
+    show_slices = kubectl("get", "resourceslices", "-o", "yaml")
+    result = "the claim can get these devices"
     match main_obstacle(device_shortage(evidence)):
         case Tainted(rule=rule):
-            who = f"DeviceTaintRule {rule}" if rule else "the driver"
+            taint_source = f"DeviceTaintRule {rule}" if rule else "the driver"
             yield reading_step(
-                f"Find out why {who} has tainted the devices on {found.node}",
-                kubectl("describe", "devicetaintrule", rule) if rule else slices,
+                f"Find out why {taint_source} has tainted the devices on {diagnosis.node}",
+                kubectl("describe", "devicetaintrule", rule) if rule else show_slices,
                 look_for="signs that the devices are faulty",
             )
         case FeatureOff(gate=gate, on_node=True):
             yield ManualStep(
-                f"Run a kubelet with the feature gate {gate} on {found.node}",
-                result=usable,
+                f"Run a kubelet with the feature gate {gate} on {diagnosis.node}",
+                result=result,
                 diff=field_diff(
-                    f"{KUBELET} of {found.node}", f"featureGates.{gate}", None, after=True
+                    f"{KUBELET} of {diagnosis.node}", f"featureGates.{gate}", None, after=True
                 ),
-            ).with_check(checks.kubelet_settings(found.node, "featureGates"))
+            ).with_check(checks.kubelet_settings(diagnosis.node, "featureGates"))
         case FeatureOff(gate=gate):
             doubt = f"if it is on already, run kschedx again with --feature-gate {gate}=true"
             yield ManualStep(
                 f"Turn on the feature gate {gate} in the scheduler and the API server",
                 (Row(Label.UNSURE, doubt),),
-                result=usable,
-                diff=Diff(_GATED_PROGRAMS, "", (f"+ --feature-gates={gate}=true",)),
+                result=result,
+                diff=Diff(_FLAGS_DIFF_HEADING, "", (f"+ --feature-gates={gate}=true",)),
             ).with_check(
                 checks.get(
                     "--raw=/metrics", look_for=f"kubernetes_feature_enabled of {gate}: 1 is on"
@@ -207,46 +234,54 @@ def unsuitable_devices_steps(found: UnsuitableDevices, evidence: Evidence) -> It
             action = "Change the claim so that it matches what the devices report"
             yield ManualStep(
                 action,
-                confirm=slices,
+                confirm=show_slices,
                 look_for="the attributes and capacities of the devices",
                 diff=_claim_diff(obstacle, device_shortage(evidence)),
-                result=usable,
+                result=result,
                 remedy=RemedyKind.CORRECT_VALUE,
             )
 
 
-_GATED_PROGRAMS: Final = "The flags of kube-scheduler and kube-apiserver"
+_FLAGS_DIFF_HEADING: Final = "The flags of kube-scheduler and kube-apiserver"
 
 
-_REQUEST: Final = "The request in the claim or its template"
+_REQUEST_DIFF_HEADING: Final = "The request in the claim or its template"
 
 
 def _claim_diff(obstacle: DeviceObstacle, shortage: DeviceShortage) -> Diff | None:
-    """Return the change of the part of the claim that the devices fail."""
+    """Return the change of the part of the claim that the devices do not satisfy.
+
+    Return None if no edit of the claim is known for `obstacle`.
+    """
     request = shortage.request
-    if isinstance(obstacle, TakenByThisPod):  # a constraint may be why no other device joins it
-        violated = (each for each in shortage.obstacles if isinstance(each, ConstraintViolated))
-        obstacle = next(violated, obstacle)
+    if isinstance(obstacle, TakenByThisPod):
+        # The pod has got this device already. A constraint may be why it gets no further one.
+        violations = (item for item in shortage.obstacles if isinstance(item, ConstraintViolated))
+        obstacle = next(violations, obstacle)
     match obstacle:
-        case NotSelected() if not obstacle.device_class:
+        case NotSelected() if not obstacle.device_class:  # the selector is the claim's own
             return _selector_diff(obstacle)
         case ConstraintViolated(distinct=distinct, attribute=attribute):
             rule = {"distinctAttribute" if distinct else "matchAttribute": attribute}
             old = {"constraints": [rule]}
             new = {"constraints": list[object]()}
             return diff_of("The spec of the claim or its template", old, new, "devices")
-        case CapacityShort(capacity=name, needed=needed, left=left):
-            amounts = {} if left is None else {name: "AMOUNT_THAT_THEY_ALLOW"}
-            return diff_of(_REQUEST, {name: needed}, amounts, "capacity.requests")
+        case CapacityShort(capacity=name, needed=needed, left=free_amount):
+            # None means that the device has no such capacity, so the request for it is removed.
+            amounts = {} if free_amount is None else {name: "AMOUNT_THAT_THEY_ALLOW"}
+            return diff_of(_REQUEST_DIFF_HEADING, {name: needed}, amounts, "capacity.requests")
         case CounterShort() | TakenByThisPod() if (request.count or 0) > 1:
-            return field_diff(_REQUEST, "count", request.count, "LOWER_COUNT")
+            return field_diff(_REQUEST_DIFF_HEADING, "count", request.count, "LOWER_COUNT")
     return None
 
 
 def _selector_diff(obstacle: NotSelected) -> Diff:
-    """Return the claim's own selector, with a placeholder for the part that the devices fail."""
+    """Return the change that puts a placeholder for the failing part of a claim's CEL selector."""
     old = obstacle.expression.strip()
-    other = "CONDITION_THAT_THEY_MEET"
-    new = old.replace(obstacle.part, other) if obstacle.part and obstacle.part in old else other
+    placeholder = "CONDITION_THAT_THEY_MEET"
+    if obstacle.part and obstacle.part in old:
+        new = old.replace(obstacle.part, placeholder)
+    else:
+        new = placeholder
     path = f"selectors[{obstacle.selector}].cel.expression"
-    return field_diff(_REQUEST, path, old, new)
+    return field_diff(_REQUEST_DIFF_HEADING, path, old, new)

@@ -1,4 +1,10 @@
-"""The steps that change a rule which only a pod has, and not its template."""
+"""The advice for a pod whose placement rules differ from those of its template.
+
+A "foreign rule" is such a difference that keeps the pod off a node, for example a nodeSelector that
+a mutating webhook has added. Editing the template would not help. So these steps address the source
+of the rule: a webhook, an operator, an annotation of the namespace, or an older version of the
+template.
+"""
 
 from __future__ import annotations
 
@@ -23,43 +29,65 @@ from kschedx.model.ecosystem.node_selectors import (
 )
 
 
-def foreign_rule_step(found: ForeignRule, evidence: Evidence) -> ManualStep | None:
-    """Return the step that changes the rule at its source; None if that is the controller."""
-    pod = evidence.pod
-    if found.rule in evidence.template_differences.generated:
-        return None  # it is wanted, and the search for fixes tries the workload's own settings
-    if found.rule in evidence.template_differences.not_in_resource:
-        return _operator_step(found, evidence)
-    if evidence.template_differences.template_may_be_newer:
+def foreign_rule_step(foreign: ForeignRule, evidence: Evidence) -> ManualStep | None:
+    """Return the step that changes a foreign rule at its source.
+
+    Return None if the workload's own controller generates the rule. Such a rule is wanted, and the
+    search for fixes tries the workload's own settings.
+    """
+    differences = evidence.template_differences
+    if foreign.rule in differences.generated:
+        return None
+    if foreign.rule in differences.not_in_resource:
+        return _operator_step(foreign, evidence)
+    if differences.template_may_be_newer:
+        # The pod may merely come from an older template. If so, a new pod does not differ.
         source = "a webhook changes it"
-        if controller_chain(pod, evidence.snapshot)[0].partition:
+        direct_owner = controller_chain(evidence.pod, evidence.snapshot)[0]
+        if direct_owner.partition:
             source = f"the partition keeps it at the old revision, or {source}"
         note = f"if the new pod differs from the template too, {source}"
         return recreate_step(evidence, Row(Label.NOTE, note))
-    change = f"{'adds' if found.added else 'removes'} the {found.rule.words}"
-    return webhook_step(f"Change any webhook or policy that {change}, and recreate the pod")
+    verb = "adds" if foreign.added else "removes"
+    return webhook_step(
+        f"Change any webhook or policy that {verb} the {foreign.rule.words}, and recreate the pod"
+    )
 
 
-def _operator_step(found: ForeignRule, evidence: Evidence) -> ManualStep:
+def _operator_step(foreign: ForeignRule, evidence: Evidence) -> ManualStep:
+    """Return the step for a rule that an operator's pod has, but its custom resource does not."""
     differences = evidence.template_differences
     if differences.operator_writes_template:
-        late = Row(Label.NOTE, "if there is none, its log may show why it has not applied a change")
+        log_hint = Row(
+            Label.NOTE, "if there is none, its log may show why it has not applied a change"
+        )
         return ManualStep(
-            f"Change the setting that makes the operator add the {found.rule.words}",
-            (late,) if differences.resource_may_be_newer else (),
+            f"Change the setting that makes the operator add the {foreign.rule.words}",
+            (log_hint,) if differences.resource_may_be_newer else (),
             result="the operator takes the rule out of the template",
             remedy=RemedyKind.CORRECT_VALUE,
         ).with_check(_owner_check(evidence))
-    source = "the webhook, policy or setting of the operator that adds"
-    # To delete a pod that runs to completion may fail its job.
-    if differences.resource_may_be_newer and evidence.pod.spec.restart_policy in ("", "Always"):
-        note = f"if the new pod has the rule too, change {source} it"
+
+    # Deleting a pod that runs to completion may fail its job.
+    is_long_running = evidence.pod.spec.restart_policy in ("", "Always")
+    if differences.resource_may_be_newer and is_long_running:
+        note = (
+            "if the new pod has the rule too, "
+            "change the webhook, policy or setting of the operator that adds it"
+        )
         return recreate_step(evidence, Row(Label.NOTE, note))
-    return webhook_step(f"Change {source} the {found.rule.words}, and recreate the pod")
+    return webhook_step(
+        "Change the webhook, policy or setting of the operator that adds "
+        f"the {foreign.rule.words}, and recreate the pod"
+    )
 
 
 def _owner_check(evidence: Evidence) -> Check:
-    """Return the check that shows the resource from which an operator makes the pod."""
+    """Return the command that shows the custom resource from which an operator makes the pod.
+
+    If that resource is unknown, the command lists the Deployments, one of which may be the
+    operator.
+    """
     if (owner := operator_of_pod(evidence.pod, evidence.snapshot)) is None:
         return checks.get("deployments", checks.EVERYWHERE, look_for="the operator")
     kind = f"{owner.kind.partition('.')[0].lower()}.{owner.group}"
@@ -67,7 +95,7 @@ def _owner_check(evidence: Evidence) -> Check:
 
 
 def webhook_step(action: str) -> ManualStep:
-    """Return advice with the command that lists the webhooks which may change pods."""
+    """Return a step with this instruction, and a command that lists the mutating webhooks."""
     return ManualStep(
         action,
         confirm=kubectl("get", "mutatingwebhookconfigurations"),
@@ -78,24 +106,31 @@ def webhook_step(action: str) -> ManualStep:
 
 
 def clear_annotation_step(annotation: str, evidence: Evidence) -> ManualStep:
-    """Return the step that stops a namespace from adding a nodeSelector.
+    """Return the step that stops the pod's namespace from adding a nodeSelector to new pods.
 
-    If `annotation` is empty, the selector is OpenShift's default, which an empty annotation
-    overrides.
+    `annotation` is the key of the namespace's annotation that adds the selector. If it is "", the
+    selector is probably OpenShift's cluster-wide default, which an empty annotation overrides.
     """
     pod = evidence.pod
     key = annotation or OPENSHIFT_SELECTOR
-    then = ", and recreate the pod" if evidence.exists else ""
-    clear = kubectl("annotate", "namespace", pod.namespace, f"{key}=", "--overwrite")
-    delete = [delete_command([pod.key])] if pod.metadata.controller and evidence.exists else []
+    commands = [kubectl("annotate", "namespace", pod.namespace, f"{key}=", "--overwrite")]
+    # Nothing would recreate a pod without a controller, so no command deletes such a pod.
+    deletes_pod = pod.metadata.controller and evidence.exists
+    if deletes_pod:
+        commands.append(delete_command([pod.key]))
+
+    action = f"Empty the namespace's annotation {key}"
+    if evidence.exists:
+        action += ", and recreate the pod"
+    if not annotation:
+        action += f", if the rule comes from {OPENSHIFT_DEFAULT}"
     shows_default = not annotation and is_openshift(evidence.snapshot)
-    proviso = "" if annotation else f", if the rule comes from {OPENSHIFT_DEFAULT}"
     return ManualStep(
-        f"Empty the namespace's annotation {key}{then}{proviso}",
+        action,
         (Row(Label.HARM, f"all new pods of namespace {pod.namespace} may use any node"),),
-        join_commands([clear, *delete]),
+        join_commands(commands),
         result="new pods do not get the rule",
-        deleted_pods=(pod.key,) if delete else (),
+        deleted_pods=(pod.key,) if deletes_pod else (),
         confirm=kubectl("get", *OPENSHIFT_SCHEDULER, "-o", "yaml") if shows_default else "",
         look_for="defaultNodeSelector",
         remedy=RemedyKind.CORRECT_VALUE,

@@ -1,4 +1,9 @@
-"""Offer the steps that a diagnosis has for the case that the other remedies found too little."""
+"""The remedy that adds a diagnosis's fallback advice, after all other remedies have had their turn.
+
+A remedy is one source of fixes for a workload whose pods do not run. If the others have found no
+usable fix, the user should still get advice, such as "Free memory on node-1" or "Read the pod's
+events". `Proposer.last_steps` decides what to add for each diagnosis.
+"""
 
 from collections.abc import Iterator
 from typing import Final
@@ -10,16 +15,18 @@ from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.trials.incident import Incident, Proposal
 
 
-def _revise(incident: Incident) -> Iterator[Proposal]:
-    found = incident.investigation
-    if found is None:
+def _propose_last_steps(incident: Incident) -> Iterator[Proposal]:
+    """Yield the steps that the diagnosis adds, in view of the usable fixes found so far."""
+    investigation = incident.investigation
+    if investigation is None:
         return
-    usable = [fix for fix in incident.fixes if not fix.harm]
-    allowed = filter(incident.review.is_worth_simulating, usable)
-    offered = tuple(edit for fix in allowed for edit in fix.edits)
-    for step in proposals_for(found).proposer.last_steps(found.evidence, offered):
+    harmless_fixes = [fix for fix in incident.fixes if not fix.harm]
+    usable_fixes = filter(incident.review.is_worth_simulating, harmless_fixes)
+    offered_edits = tuple(edit for fix in usable_fixes for edit in fix.edits)
+    proposer = proposals_for(investigation).proposer
+    for step in proposer.last_steps(investigation.evidence, offered_edits):
         if reaches_cause(step, incident):
             yield Candidate.of_manual_step(step)
 
 
-REMEDY: Final = Remedy(revise=_revise)
+REMEDY: Final = Remedy(revise=_propose_last_steps)

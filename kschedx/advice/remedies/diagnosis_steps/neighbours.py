@@ -1,4 +1,11 @@
-"""The fixes for a pod whose place depends on other pods."""
+"""The fixes for a pod that is Pending because of its rules about other pods, or theirs about it.
+
+That covers pod affinity, anti-affinity, host ports and topology spread constraints. A "partner" is
+a pod that the pod's affinity requires it to run next to. Each `*_steps` function or `Proposer`
+class serves one type of diagnosis. It suggests edits, which a simulation then tests, or manual
+steps, which cannot be simulated. Words in capitals in diffs are placeholders for the user to fill
+in.
+"""
 
 import re
 from collections.abc import Iterator, Sequence
@@ -68,10 +75,10 @@ from kschedx.replay.engine.causes.room import HostPortTaken
 # The fixes for a pod that must run next to other pods.
 
 
-def partner_pending_steps(found: PartnerPending, evidence: Evidence) -> Iterator[ManualStep]:
-    if found.mutual:
+def partner_pending_steps(diagnosis: PartnerPending, evidence: Evidence) -> Iterator[ManualStep]:
+    if diagnosis.mutual:  # each of the two pods waits for the other
         action = "Remove the pod affinity from one of the two"
-        drop = DropPodAffinity(found.topology_key, found.selector, anti=False)
+        drop = DropPodAffinity(diagnosis.topology_key, diagnosis.selector, anti=False)
         yield ManualStep(
             action,
             result="that one can start first",
@@ -79,87 +86,102 @@ def partner_pending_steps(found: PartnerPending, evidence: Evidence) -> Iterator
             diff=edit_diff(evidence, drop),
         )
     else:
-        action = f"Find out why {found.workloads(evidence)[0]} is Pending"
-        yield reading_step(action, kschedx("why", found.partners[0]))
+        action = f"Find out why {diagnosis.workloads(evidence)[0]} is Pending"
+        yield reading_step(action, kschedx("why", diagnosis.partners[0]))
 
 
 class NoPartnerProposer(Proposer):
+    """The fixes for a pod whose affinity matches no pod at all."""
+
     diagnosis: NoPartner
 
     def edits(self, evidence: Evidence) -> Iterator[Edits]:
         if typo := misspelling(evidence):
             yield (CorrectValue.of(typo),)
-        elif self.diagnosis.term_count == 1 and (other := in_other_namespace(evidence)):
-            yield (LookInNamespace(other.partition("/")[0]),)
+        elif self.diagnosis.term_count == 1 and (partner_key := in_other_namespace(evidence)):
+            namespace = partner_key.partition("/")[0]
+            yield (LookInNamespace(namespace),)
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        if not misspelling(evidence):
-            action = "Start the workload that it must run next to, or correct the rule"
-            yield ManualStep(
-                action, result="the rule matches a pod", remedy=RemedyKind.CREATE_MISSING
-            ).with_check(
-                checks.get(
-                    "pods",
-                    checks.EVERYWHERE,
-                    "--show-labels",
-                    look_for=f"labels like {self.diagnosis.selector}",
-                )
-            )
+        if misspelling(evidence):
+            return
+        look_for = f"labels like {self.diagnosis.selector}"
+        yield ManualStep(
+            "Start the workload that it must run next to, or correct the rule",
+            result="the rule matches a pod",
+            remedy=RemedyKind.CREATE_MISSING,
+        ).with_check(checks.get("pods", checks.EVERYWHERE, "--show-labels", look_for=look_for))
 
 
-_ON_NODE: Final = {HOSTNAME: "SUITABLE_NODE"}
+_PLACEHOLDER_SELECTOR: Final = {HOSTNAME: "SUITABLE_NODE"}
 
 
-_TEKTON_SELECTOR: Final = "spec.taskRunTemplate.podTemplate.nodeSelector"
+_TEKTON_SELECTOR_PATH: Final = "spec.taskRunTemplate.podTemplate.nodeSelector"
 
 
 _BOTH_FIT: Final = "both pods get a node"
 
 
 class PartnerMisplacedProposer(Proposer):
+    """The fixes for a pod whose partners run where no node can take the pod.
+
+    `diagnosis.remedy` is set if a known product, such as Tekton, has added the affinity.
+    """
+
     diagnosis: PartnerMisplaced
 
     def allows(self, edits: Edits) -> bool:
+        """Veto loosening an affinity that a product has added, as the user's template lacks it."""
         loosens = any(isinstance(edit, DropPodAffinity | WidenPodAffinity) for edit in edits)
-        return not (self.diagnosis.remedy and loosens)  # the rule is in no template of the user's
+        return not (self.diagnosis.remedy and loosens)
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        found = self.diagnosis
-        pods = pods_named(found.partners, evidence)
-        if found.lacks_addresses:
-            yield more_addresses_step(evidence.cluster.nodes[found.lacks_addresses], evidence)
-        if found.remedy:
-            action, cause, note = known_advice(
-                placed_partners(evidence.attempt.pod, evidence.cluster)[0]
-            )
-            rows = Row(Label.NOTE, cause).as_detail(), Row(Label.NOTE, note)
-            fitting = (evidence.cluster.nodes[name].labels for name in found.otherwise)
-            node = next(({HOSTNAME: n[HOSTNAME]} for n in fitting if HOSTNAME in n), _ON_NODE)
-            diff = diff_of("The PipelineRun", {}, node, _TEKTON_SELECTOR)
-            step = ManualStep(
-                action,
-                rows,
-                result=_BOTH_FIT,
-                remedy=RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM,
-                diff=diff,
-            )
-            yield step.with_check(checks.node_labels("a node that suits all its tasks"))
-        elif self._lacks_only_room(evidence) and all(
-            pod.metadata.controller and not pod.terminating for pod in pods
-        ):
+        diagnosis = self.diagnosis
+        partners = pods_named(diagnosis.partners, evidence)
+        if diagnosis.lacks_addresses:  # the name of a node whose IP addresses limit its pods
+            yield more_addresses_step(evidence.cluster.nodes[diagnosis.lacks_addresses], evidence)
+        if diagnosis.remedy:
+            yield self._tekton_step(evidence)
+            return
+
+        are_movable = all(pod.metadata.controller and not pod.terminating for pod in partners)
+        if self._lacks_only_room(evidence) and are_movable:
+            heading = template_of(partners[0], evidence)
             yield ManualStep(
-                f"Move {join_few_names(owners(pods, evidence))} "
+                f"Move {join_few_names(owners(partners, evidence))} "
                 "to a node with room for this pod too",
-                (Row(Label.HARM, f"restarts {name_pods(found.partners, evidence)}"),),
+                (Row(Label.HARM, f"restarts {name_pods(diagnosis.partners, evidence)}"),),
                 result=_BOTH_FIT,
-                diff=diff_of(template_of(pods[0], evidence), {}, _ON_NODE, "spec.nodeSelector"),
+                diff=diff_of(heading, {}, _PLACEHOLDER_SELECTOR, "spec.nodeSelector"),
                 remedy=RemedyKind.MOVE_POD,
             ).with_check(
                 Check(kubectl("describe", "nodes"), "room for both, under Allocated resources")
             )
 
+    def _tekton_step(self, evidence: Evidence) -> ManualStep:
+        """Return the advice to give a PipelineRun a nodeSelector for a node that the pod fits."""
+        partner = placed_partners(evidence.attempt.pod, evidence.cluster)[0]
+        action, cause, note = known_advice(partner)
+        node_selector = _PLACEHOLDER_SELECTOR
+        for name in self.diagnosis.otherwise:  # the nodes that the pod fits without its affinity
+            labels = evidence.cluster.nodes[name].labels
+            if HOSTNAME in labels:
+                node_selector = {HOSTNAME: labels[HOSTNAME]}
+                break
+        return ManualStep(
+            action,
+            (Row(Label.NOTE, cause).as_detail(), Row(Label.NOTE, note)),
+            result=_BOTH_FIT,
+            remedy=RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM,
+            diff=diff_of("The PipelineRun", {}, node_selector, _TEKTON_SELECTOR_PATH),
+        ).with_check(checks.node_labels("a node that suits all its tasks"))
+
     def _lacks_only_room(self, evidence: Evidence) -> bool:
-        """Return whether the pod's own rules would not keep it from its partners anywhere else."""
+        """Return whether moving the partners to another node could help.
+
+        It cannot if the pod is tied to certain nodes, or if a rule about other pods is what rejects
+        it on the partners' nodes.
+        """
         stages = {group.stage for group in groups_of(self.diagnosis.nodes, evidence)}
         return stages.isdisjoint((FunnelStage.PINNED, FunnelStage.NEIGHBOURS))
 
@@ -169,32 +191,38 @@ class PartnerMisplacedProposer(Proposer):
 
 def _preferred_diff(evidence: Evidence) -> Diff:
     """Return the change that makes the anti-affinity preferred. TERM stands for each term."""
-    field = "{}DuringSchedulingIgnoredDuringExecution".format
     lines = (
-        f"- {field('required')}: [TERM]",
-        f"+ {field('preferred')}: [{{weight: 100, podAffinityTerm: TERM}}]",
+        "- requiredDuringSchedulingIgnoredDuringExecution: [TERM]",
+        "+ preferredDuringSchedulingIgnoredDuringExecution: [{weight: 100, podAffinityTerm: TERM}]",
     )
-    return replace(spec_diff(evidence, {}, {}, "affinity.podAntiAffinity"), lines=lines)
+    empty_diff = spec_diff(evidence, {}, {}, "affinity.podAntiAffinity")  # has only the heading
+    return replace(empty_diff, lines=lines)
 
 
 class MoreReplicasThanDomainsProposer(Proposer):
+    """The fixes for a workload that allows one replica per node or zone, when all are taken."""
+
     diagnosis: MoreReplicasThanDomains
 
     def last_steps(self, evidence: Evidence, offered: Edits) -> Iterator[ManualStep]:
-        """Advise a preferred rule, if the running replicas keep its rollout from completing."""
+        """Advise making the anti-affinity preferred, unless a tested fix already loosens it.
+
+        Such a fix can fail in the simulation, because the running replicas keep the old rule and so
+        block the rollout.
+        """
         is_offered = any(isinstance(e, DropPodAffinity | PreferAntiAffinity) for e in offered)
         if evidence.gets_new_node or is_offered:
             return
-        word = topology_noun(self.diagnosis.topology_key)
+        domain = topology_noun(self.diagnosis.topology_key)
         yield ManualStep(
-            f"Make the anti-affinity preferred, if replicas may share a {word} and fail together",
+            f"Make the anti-affinity preferred, if replicas may share a {domain} and fail together",
             (
                 Row(
                     Label.HARM,
                     "running replicas keep the old rule, so you may have to delete them in turn",
                 ),
             ),
-            result=f"replicas can share a {word}",
+            result=f"replicas can share a {domain}",
             remedy=RemedyKind.RELAX_RULE,
             in_template=True,
             prefers_anti_affinity=True,
@@ -203,107 +231,132 @@ class MoreReplicasThanDomainsProposer(Proposer):
 
 
 class KeptApartProposer(Proposer):
+    """The fixes for a pod whose own anti-affinity excludes every node that it may use.
+
+    They address a selector that is meant for the pod's replicas, but matches another workload too.
+    """
+
     diagnosis: KeptApart
 
     def edits(self, evidence: Evidence) -> Iterator[Edits]:
-        other = self._also_matched(evidence)
-        if other and (key := _distinct_label(other, evidence.pod)):
-            labels = tuple(sorted(other.labels.items()))
-            yield (NarrowAntiAffinity(evidence.workload_of(other), labels, key),)
+        other_pod = self._find_accidental_match(evidence)
+        if other_pod and (key := _distinct_label(other_pod, evidence.pod)):
+            labels = tuple(sorted(other_pod.labels.items()))
+            yield (NarrowAntiAffinity(evidence.workload_of(other_pod), labels, key),)
 
     def last_steps(self, evidence: Evidence, offered: Edits) -> Iterator[ManualStep]:
-        """Advise a change of the other workload, if a narrower rule in this one will not do."""
-        other = self._also_matched(evidence)
-        if other is None or any(isinstance(edit, NarrowAntiAffinity) for edit in offered):
+        """Advise relabelling the other workload, if narrowing the pod's own rule does not work."""
+        other_pod = self._find_accidental_match(evidence)
+        if other_pod is None or any(isinstance(edit, NarrowAntiAffinity) for edit in offered):
             yield from super().last_steps(evidence, offered)
             return
-        name = evidence.workload_of(other)
+        name = evidence.workload_of(other_pod)
         cluster = evidence.cluster
-        terms = cluster.view(other).affinity.required_anti
-        repels = any(matches(term, evidence.attempt.pod, cluster) for term in terms)
-        own_rule = " and remove its own anti-affinity" if repels else ""
+        # Anti-affinity works in both directions, so the other pod's rule may block this pod too.
+        other_terms = cluster.view(other_pod).affinity.required_anti
+        repels = any(matches(term, evidence.attempt.pod, cluster) for term in other_terms)
+        and_remove_rule = " and remove its own anti-affinity" if repels else ""
         yield ManualStep(
-            f"Relabel {name}{own_rule}, if they may run side by side",
+            f"Relabel {name}{and_remove_rule}, if they may run side by side",
             (Row(Label.HARM, f"the pods of {name} must be recreated"),),
             result=f"no rule keeps the pod apart from {name}",
             remedy=RemedyKind.CORRECT_VALUE,
-            diff=_relabelling_diff(other, evidence, repels=repels),
+            diff=_relabelling_diff(other_pod, evidence, repels=repels),
         )
 
-    def _also_matched(self, evidence: Evidence) -> Pod | None:
-        """Return a pod of the one other workload that a rule for replicas matches."""
-        found = self.diagnosis
-        pods = pods_named(found.pods, evidence) if found.too_wide(evidence) else ()
-        return next((p for p in pods if evidence.workload_of(p) == found.workloads[0]), None)
+    def _find_accidental_match(self, evidence: Evidence) -> Pod | None:
+        """Return a pod of another workload that the anti-affinity seems to match by accident.
+
+        Return None unless the selector matches the pod's own replicas and just one other workload.
+        """
+        if not self.diagnosis.too_wide(evidence):
+            return None
+        for pod in pods_named(self.diagnosis.pods, evidence):
+            if evidence.workload_of(pod) == self.diagnosis.workloads[0]:
+                return pod
+        return None
 
 
-_SELECTOR: Final = (
+_ANTI_AFFINITY_SELECTOR_PATH: Final = (
     "affinity.podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution[*].labelSelector"
 )
 
 
 _NAMING_LABELS: Final = ("app.kubernetes.io/name", "app", "app.kubernetes.io/component")
+"""The labels that usually name an application, and so tell two workloads apart best."""
 
 
-def _relabelling_diff(other: Pod, evidence: Evidence, *, repels: bool) -> Diff:
-    """Return the change that takes another pod's template out of the anti-affinity."""
+def _relabelling_diff(other_pod: Pod, evidence: Evidence, *, repels: bool) -> Diff:
+    """Return a change of another pod's labels, so that the pod's anti-affinity does not match it.
+
+    If `repels`, the other pod's own anti-affinity matches the pod, and the diff removes that too.
+    """
     terms = evidence.attempt.pod.affinity.required_anti
-    keys = [key for term in terms for key, _ in term.selector.exact]
-    keys += (each.key for term in terms for each in term.selector.requirements or ())
-    key = next(filter(other.labels.__contains__, keys), "LABEL")
+    selected_keys = [key for term in terms for key, _ in term.selector.exact]
+    for term in terms:
+        selected_keys += (requirement.key for requirement in term.selector.requirements or ())
+    key = next((key for key in selected_keys if key in other_pod.labels), "LABEL")
     lines = [
-        f"- metadata.labels.{key}: {other.labels.get(key, 'VALUE')}",
+        f"- metadata.labels.{key}: {other_pod.labels.get(key, 'VALUE')}",
         f"+ metadata.labels.{key}: NEW_VALUE",
     ]
     if repels:
         lines.append("- spec.affinity.podAntiAffinity: RULE")
-    return Diff(template_of(other, evidence), "", tuple(lines))
+    return Diff(template_of(other_pod, evidence), "", tuple(lines))
 
 
-def _distinct_label(excluded: Pod, holder: Pod) -> str:
-    """Return a lasting label of the excluded pod that the holder does not share; else ""."""
-    own = excluded.metadata.labels
-    other = holder.metadata.labels
-    lasting = (key for key in sorted(own) if not re.search("hash|uid|index|pod-?name", key))
-    keys = (key for key in (*_NAMING_LABELS, *lasting) if key in own and own[key] != other.get(key))
-    return next(keys, "")
+def _distinct_label(matched_pod: Pod, pod_with_rule: Pod) -> str:
+    """Return the key of a label that tells `matched_pod` from `pod_with_rule`; "" if none does."""
+    labels = matched_pod.metadata.labels
+    # Controllers generate labels such as pod-template-hash, which differ between pods or revisions.
+    stable_keys = (key for key in sorted(labels) if not re.search("hash|uid|index|pod-?name", key))
+    for key in (*_NAMING_LABELS, *stable_keys):
+        if key in labels and labels[key] != pod_with_rule.metadata.labels.get(key):
+            return key
+    return ""
 
 
-def _exclusion(excluded: Pod, holder: Pod) -> dict[str, object]:
-    """Return what the selector of the holder's rule needs to match the other pod no longer."""
-    key = _distinct_label(excluded, holder) or "NEW_LABEL"
-    rule = {"key": key, "operator": "NotIn", "values": [excluded.labels.get(key, "ITS_VALUE")]}
+def _selector_excluding(matched_pod: Pod, pod_with_rule: Pod) -> dict[str, object]:
+    """Return the addition to an anti-affinity's selector that makes it skip `matched_pod`."""
+    key = _distinct_label(matched_pod, pod_with_rule) or "NEW_LABEL"
+    rule = {"key": key, "operator": "NotIn", "values": [matched_pod.labels.get(key, "ITS_VALUE")]}
     return {"matchExpressions": [rule]}
 
 
-def repelled_steps(found: Repelled, evidence: Evidence) -> Iterator[ManualStep]:
-    pods = pods_named(found.pods, evidence)
-    if not any(is_sibling(pod, evidence) for pod in pods):
+def repelled_steps(diagnosis: Repelled, evidence: Evidence) -> Iterator[ManualStep]:
+    """Yield the advice to narrow the anti-affinity of other workloads that matches this pod."""
+    repelling_pods = pods_named(diagnosis.pods, evidence)
+    if not any(is_sibling(pod, evidence) for pod in repelling_pods):
         yield ManualStep(
-            f"Narrow the rule in {join_few_names(owners(pods, evidence))}, "
+            f"Narrow the rule in {join_few_names(owners(repelling_pods, evidence))}, "
             "if it is not meant for this pod",
             (Row(Label.HARM, "the pods that have the rule must be recreated"),),
             result="they no longer repel this pod",
             repairs_cause=True,
             remedy=RemedyKind.RELAX_RULE,
             diff=diff_of(
-                template_of(pods[0], evidence),
+                template_of(repelling_pods[0], evidence),
                 {},
-                _exclusion(evidence.pod, pods[0]),
-                f"spec.{_SELECTOR}",
+                _selector_excluding(evidence.pod, repelling_pods[0]),
+                f"spec.{_ANTI_AFFINITY_SELECTOR_PATH}",
             ),
         )
 
 
 def _other_load_balancer(evidence: Evidence) -> str:
-    """Return the name of a running product that serves LoadBalancer Services; empty if none."""
-    running = (p for p in lasting_programs(evidence.snapshot) if any(pod.ready for pod in p.pods))
-    names = " ".join(name for program in running for name in program.names)
-    found = (name for name, pattern in OTHER_LOAD_BALANCERS.items() if re.search(pattern, names))
-    return next(found, "")
+    """Return a running alternative to the load balancer of k3s, such as "MetalLB"; or else ""."""
+    running_names: list[str] = []
+    for program in lasting_programs(evidence.snapshot):
+        if any(pod.ready for pod in program.pods):
+            running_names += program.names
+    all_names = " ".join(running_names)
+    for product, pattern in OTHER_LOAD_BALANCERS.items():
+        if re.search(pattern, all_names):
+            return product
+    return ""
 
 
-def _turn_off_service_lb(balancer: str) -> ManualStep:
+def _disable_service_lb_step(balancer: str) -> ManualStep:
     step = ManualStep(
         f"Start every k3s server with --disable=servicelb, if {balancer} serves your Services",
         (Row(Label.HARM, "clients can no longer reach these ports at the addresses of the nodes"),),
@@ -315,46 +368,56 @@ def _turn_off_service_lb(balancer: str) -> ManualStep:
     return step.with_check(checks.get("services", checks.EVERYWHERE, look_for=look_for))
 
 
-def _ports_diff(owner: str, ports: Sequence[int]) -> Diff:
-    """Return the change that gives a Service a free port in place of each of these."""
+def _ports_diff(service_title: str, ports: Sequence[int]) -> Diff:
+    """Return the change that replaces each of these ports of a Service with a placeholder."""
     before = [{"port": port} for port in ports]
-    after = [{"port": f"FREE_PORT_FOR_{port}" if ports[1:] else "FREE_PORT"} for port in ports]
-    return diff_of(owner, {"ports": before}, {"ports": after}, "spec")
+    after = [{"port": f"FREE_PORT_FOR_{port}" if len(ports) > 1 else "FREE_PORT"} for port in ports]
+    return diff_of(service_title, {"ports": before}, {"ports": after}, "spec")
 
 
-def host_port_in_use_steps(found: HostPortInUse, evidence: Evidence) -> Iterator[ManualStep]:
-    pods = pods_named(found.holders, evidence)
-    service = service_of(evidence.pod)
-    other = found.service(evidence)
-    remedy = RemedyKind.CORRECT_VALUE if service else RemedyKind.STOP_OTHER
-    if found.own_replicas:
+def host_port_in_use_steps(diagnosis: HostPortInUse, evidence: Evidence) -> Iterator[ManualStep]:
+    """Yield the advice for a host port that a Service on k3s or a second DaemonSet competes for.
+
+    For each Service of the type LoadBalancer, k3s generates pods that use the Service's ports as
+    host ports. Such pods cannot be edited, so the fix is to change a Service or k3s itself.
+    """
+    if diagnosis.own_replicas:
         return
-    if (service or other) and (balancer := _other_load_balancer(evidence)):
-        yield _turn_off_service_lb(balancer)
-    if other in BUNDLED_SERVICES:
+    port_holders = pods_named(diagnosis.holders, evidence)
+    # The Services ("namespace/name") for which k3s has generated this pod, and the holders; or "".
+    own_service = service_of(evidence.pod)
+    holders_service = diagnosis.service(evidence)
+    service = own_service or holders_service
+    remedy = RemedyKind.CORRECT_VALUE if own_service else RemedyKind.STOP_OTHER
+
+    if service and (balancer := _other_load_balancer(evidence)):
+        yield _disable_service_lb_step(balancer)
+    if holders_service in BUNDLED_SERVICES:  # it comes with k3s, as Traefik does
         yield ManualStep(
-            BUNDLED_SERVICES[other],
+            BUNDLED_SERVICES[holders_service],
             (Row(Label.HARM, "the Ingresses that it serves stop working"),),
             result="its host ports are free",
-            diff=field_diff(K3S_SETTINGS, "disable", None, [other.partition("/")[2]]),
+            diff=field_diff(K3S_SETTINGS, "disable", None, [holders_service.partition("/")[2]]),
             remedy=remedy,
         ).with_check(checks.get("ingresses", checks.EVERYWHERE, look_for="those that it serves"))
-    if service or other:
+    if service:
         ports = sorted({cause.port for cause in evidence.causes.all(HostPortTaken)})
-        taken = noun_and_names("port", [str(port) for port in ports])
+        port_names = noun_and_names("port", [str(port) for port in ports])
         yield ManualStep(
-            f"Change {taken} of Service {evidence.name(service or other)}, "
+            f"Change {port_names} of Service {evidence.name(service)}, "
             "or give it another type than LoadBalancer",
             (Row(Label.HARM, "its clients must use the new address"),),
             result="the host ports no longer clash",
-            diff=_ports_diff(f"Service {evidence.name(service or other)}", ports),
+            diff=_ports_diff(f"Service {evidence.name(service)}", ports),
             remedy=remedy,
         ).with_check(
             checks.get("services", checks.EVERYWHERE, look_for="the ports of the type LoadBalancer")
         )
-    elif is_one_per_node(evidence.pod) and all(map(is_one_per_node, pods)):
+    elif is_one_per_node(evidence.pod) and all(map(is_one_per_node, port_holders)):
+        # Two DaemonSets with the same host port may be two installations of the same agent.
         step = RemoveOwnWorkload(
-            f"Remove {evidence.own_workload}, if {found.workloads[0]} already does the same job",
+            f"Remove {evidence.own_workload}, "
+            f"if {diagnosis.workloads[0]} already does the same job",
             result="none of its pods is left Pending",
             remedy=RemedyKind.STOP_OTHER,
         ).with_check(
@@ -367,26 +430,26 @@ def host_port_in_use_steps(found: HostPortInUse, evidence: Evidence) -> Iterator
 
 
 def topology_label_missing_steps(
-    found: TopologyLabelMissing, evidence: Evidence
+    diagnosis: TopologyLabelMissing, evidence: Evidence
 ) -> Iterator[ManualStep]:
-    if found.nowhere(evidence) and not found.meant(evidence):
+    """Yield the advice to label the nodes, if none has the topologyKey or a label like it."""
+    key = diagnosis.topology_key
+    if diagnosis.nowhere(evidence) and not diagnosis.meant(evidence):
         step = ManualStep(
-            (f"Give each node the label {found.topology_key}, or use a topologyKey that they have"),
-            result=f"its {found.rule} no longer excludes the nodes",
+            f"Give each node the label {key}, or use a topologyKey that they have",
+            result=f"its {diagnosis.rule} no longer excludes the nodes",
             remedy=RemedyKind.OPEN_NODE,
-            is_guess=is_one_computer(evidence.cluster),
+            is_guess=is_one_computer(evidence.cluster),  # such a cluster has no real zones
         ).with_check(checks.node_labels("a label that tells the nodes apart"))
-        yield with_node_label(step, found.topology_key)
+        yield with_node_label(step, key)
 
 
 class TooFewDomainsProposer(Proposer):
+    """The fix for a spread constraint whose minDomains exceeds the number of zones or nodes."""
+
     diagnosis: TooFewDomains
 
     def edits(self, evidence: Evidence) -> Iterator[Edits]:
-        yield (
-            LowerMinDomains(
-                self.diagnosis.topology_key,
-                self.diagnosis.min_domains,
-                max(1, self.diagnosis.domain_count),
-            ),
-        )
+        diagnosis = self.diagnosis
+        new_min_domains = max(1, diagnosis.domain_count)  # the API does not allow 0
+        yield (LowerMinDomains(diagnosis.topology_key, diagnosis.min_domains, new_min_domains),)

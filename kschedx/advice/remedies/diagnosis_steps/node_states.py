@@ -1,4 +1,9 @@
-"""The fixes for nodes that are unhealthy, cordoned, leaving, or still wait for an agent."""
+"""The fixes for a pod whose nodes are unhealthy, cordoned, leaving, or still wait for an agent.
+
+Each `*_steps` function or `Proposer` class serves one type of diagnosis. It suggests edits, which a
+simulation then tests, or manual steps, which cannot be simulated. It can also veto edits that only
+seem to work. An "actor" is the component that a node waits for, such as the network plugin.
+"""
 
 from collections.abc import Iterator
 from typing import Final
@@ -18,7 +23,6 @@ from kschedx.advice.remedies.diagnosis_steps.own_spec import (
 )
 from kschedx.advice.remedies.diagnosis_steps.proposer import Proposer
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.base.record import replace
 from kschedx.diagnosis.explain.diagnoses.nodes.unavailable import (
     DrainHeldUp,
     LeavingNodes,
@@ -28,7 +32,7 @@ from kschedx.diagnosis.explain.diagnoses.nodes.unavailable import (
 )
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.preemption_rows import name_pods
-from kschedx.diagnosis.explain.leads.actors import ActorState
+from kschedx.diagnosis.explain.leads.actors import Actor, ActorState
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.node import Taint
 from kschedx.model.api.policy import PodDisruptionBudget
@@ -44,6 +48,8 @@ from kschedx.model.ecosystem.taints import (
 
 
 class DrainHeldUpProposer(Proposer):
+    """The fixes for a pod that needs a cordoned node whose drain a PodDisruptionBudget blocks."""
+
     diagnosis: DrainHeldUp
 
     def edits(self, evidence: Evidence) -> Iterator[Edits]:
@@ -53,38 +59,39 @@ class DrainHeldUpProposer(Proposer):
             yield (AddNode.of(node),)
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        found = self.diagnosis
+        diagnosis = self.diagnosis
+        node_name = diagnosis.nodes[0]
+        harm = f"evicts {name_pods(diagnosis.pods, evidence)}, which may cause downtime"
+        # The objects do not show whether anybody has started a drain, hence the "If".
         step = ManualStep(
-            f"If {found.names} is being drained, loosen PodDisruptionBudget "
-            f"{evidence.name(found.budget)}",
-            (
-                Row(
-                    Label.HARM,
-                    f"evicts {name_pods(found.pods, evidence)}, which may cause downtime",
-                ),
-            ),
-            result=f"the drain ends, so that {found.names} can be uncordoned or replaced",
-            confirm="" if evidence.snapshot.unknown else kschedx("simulate-drain", found.nodes[0]),
+            f"If {diagnosis.names} is being drained, loosen PodDisruptionBudget "
+            f"{evidence.name(diagnosis.budget)}",
+            (Row(Label.HARM, harm),),
+            result=f"the drain ends, so that {diagnosis.names} can be uncordoned or replaced",
+            confirm="" if evidence.snapshot.unknown else kschedx("simulate-drain", node_name),
             remedy=RemedyKind.LOOSEN_BUDGET,
         )
-        views = evidence.cluster.nodes[found.nodes[0]].pods
-        pods = [view.pod for view in views if view.pod.key in found.pods]
-        budget = evidence.snapshot.all(PodDisruptionBudget)[found.budget]
-        yield with_looser_budget(step, budget, pods, evidence.snapshot)
+        pods_on_node = evidence.cluster.nodes[node_name].pods
+        protected_pods = [view.pod for view in pods_on_node if view.pod.key in diagnosis.pods]
+        budget = evidence.snapshot.all(PodDisruptionBudget)[diagnosis.budget]
+        yield with_looser_budget(step, budget, protected_pods, evidence.snapshot)
 
 
-def unhealthy_nodes_steps(found: UnhealthyNodes, evidence: Evidence) -> Iterator[ManualStep]:
-    if not found.is_new(evidence):
+def unhealthy_nodes_steps(diagnosis: UnhealthyNodes, evidence: Evidence) -> Iterator[ManualStep]:
+    """Yield the usual repair for the nodes' problem, unless the nodes have only just joined."""
+    if not diagnosis.is_new(evidence):
         yield ManualStep(
-            TROUBLES[found.key].remedy.format(nodes=found.names),
+            TROUBLES[diagnosis.key].remedy.format(nodes=diagnosis.names),
             result="the taint goes once the node has recovered",
-            confirm=kubectl("describe", "node", found.nodes[0]),
+            confirm=kubectl("describe", "node", diagnosis.nodes[0]),
             look_for="its other conditions, and its events",
             remedy=RemedyKind.OPEN_NODE,
         )
 
 
 class LeavingNodesProposer(Proposer):
+    """The veto against uncordoning a node that an autoscaler or the cloud is about to remove."""
+
     diagnosis: LeavingNodes
 
     def allows(self, edits: Edits) -> bool:
@@ -94,18 +101,21 @@ class LeavingNodesProposer(Proposer):
 
 
 class NoNetworkPluginProposer(Proposer):
+    """The fixes for nodes that are not ready because they have no working network plugin (CNI)."""
+
     diagnosis: NoNetworkPlugin
 
     def allows(self, edits: Edits) -> bool:
-        """Veto a new node, unless the plugin works on some node."""
-        return self.diagnosis.works_elsewhere or not any(
-            isinstance(edit, AddNode) for edit in edits
-        )
+        """Veto adding a node, which would not be ready either, unless the plugin works anywhere."""
+        adds_node = any(isinstance(edit, AddNode) for edit in edits)
+        return self.diagnosis.works_elsewhere or not adds_node
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        found = self.diagnosis
-        if found.needs_no_plugin(evidence) or found.actor(evidence).is_asker:
-            installs = found.may_install(evidence)
+        diagnosis = self.diagnosis
+        # A pod that uses the host's network, or that belongs to the plugin itself (`is_asker`),
+        # need not wait until the node is ready.
+        if diagnosis.needs_no_plugin(evidence) or diagnosis.actor(evidence).is_asker:
+            installs = diagnosis.may_install(evidence)
             when = "installs the plugin" if installs else "must run before the plugin works"
             yield ManualStep(
                 f"Let {evidence.own_workload} tolerate {NOT_READY} with every effect, if it {when}",
@@ -114,66 +124,80 @@ class NoNetworkPluginProposer(Proposer):
                 in_template=True,
                 remedy=RemedyKind.REPAIR_COMPONENT if installs else RemedyKind.ADD_TOLERATION,
             )
-        ready = found.agree("the node becomes Ready", "the nodes become Ready")
-        if found.actor(evidence).program is None:
-            yield ManualStep(INSTALL_NETWORK, result=ready).with_check(
-                checks.on_node(found.nodes[0], "ls -l /etc/cni/net.d", "a file of a plugin")
+
+        node = diagnosis.nodes[0]
+        if diagnosis.actor(evidence).program is None:  # no workload looks like a network plugin
+            result = diagnosis.agree("the node becomes Ready", "the nodes become Ready")
+            yield ManualStep(INSTALL_NETWORK, result=result).with_check(
+                checks.on_node(node, "ls -l /etc/cni/net.d", "a file of a plugin")
             )
-        elif found.agent_state == ActorState.READY:
+        elif diagnosis.agent_state == ActorState.READY:
+            # The plugin's pod is Ready, and yet the kubelet reports that the network is not.
             yield ManualStep(
-                f"Check the plugin's configuration in /etc/cni/net.d on {found.nodes[0]}, "
+                f"Check the plugin's configuration in /etc/cni/net.d on {node}, "
                 "and restart the container runtime if it is valid",
-                result=f"{found.nodes[0]} becomes Ready",
+                result=f"{node} becomes Ready",
             ).with_check(
-                checks.on_node(
-                    found.nodes[0], "ls -l /etc/cni/net.d", "a missing, empty or leftover file"
-                )
+                checks.on_node(node, "ls -l /etc/cni/net.d", "a missing, empty or leftover file")
             )
 
 
 _MAX_NODES_IN_COMMAND: Final = 5
+"""With more nodes than this, a step only shows how to list them, and has no command."""
 
 
 class StartupTaintProposer(Proposer):
+    """The fixes for nodes with a taint that an agent, such as Cilium, should have removed."""
+
     diagnosis: StartupTaint
 
     def allows(self, edits: Edits) -> bool:
         """Veto adding a node if the new node would be stuck with the same startup taint."""
-        everywhere = (
+        # An agent that is missing, or is a central controller, fails for a new node as well.
+        affects_new_nodes = (
             self.diagnosis.is_absent or not known_actor(NeedKind.TAINT, self.diagnosis.key).per_node
         )
-        return not (everywhere and any(isinstance(edit, AddNode) for edit in edits))
+        return not (affects_new_nodes and any(isinstance(edit, AddNode) for edit in edits))
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        found = self.diagnosis
-        actor = evidence.actor(found.need)
-        if found.is_absent:
-            few = len(found.nodes) <= _MAX_NODES_IN_COMMAND
-            is_unknown = found.is_left_behind(evidence)
-            agent = "its agent" if is_unknown else actor.name
-            source = found.source(evidence)
-            yield ManualStep(
-                f"Remove the taint, if {agent} is no longer wanted",
-                (Row(Label.NOTE, f"remove it from {source} too, or new nodes get it again"),),
-                command=kubectl("taint", "nodes", *found.nodes, f"{found.key}-") if few else "",
-                confirm="" if few else checks.node_taints("").command,
-                look_for="the nodes that have it",
-                result=found.agree("the node accepts pods", "the nodes accept pods"),
-                remedy=RemedyKind.OPEN_NODE,
-            )
-            action = "Install its agent again" if is_unknown else f"Install {agent}"
-            install = ManualStep(action, result="it removes the taint")
-            yield replace(install, is_guess=is_unknown).with_check(
-                checks.get("daemonsets", checks.EVERYWHERE, look_for="one that is left of it")
-            )
-        elif actor.is_asker:
+        actor = evidence.actor(self.diagnosis.need)
+        if self.diagnosis.is_absent:
+            yield from self._missing_agent_steps(actor, evidence)
+        elif actor.is_asker:  # the Pending pod belongs to the agent that should remove the taint
             action = f"Let {evidence.own_workload} tolerate that taint, if it has to remove it"
             yield ManualStep(
                 action,
                 result="its pods may run on these nodes",
                 in_template=True,
-                diff=toleration_diff(evidence, found.key),
+                diff=toleration_diff(evidence, self.diagnosis.key),
                 remedy=RemedyKind.ADD_TOLERATION,
             )
         elif actor.state is ActorState.UNKNOWN:
             yield check_step(actor)
+
+    def _missing_agent_steps(self, actor: Actor, evidence: Evidence) -> Iterator[ManualStep]:
+        """Yield the two ways out if the agent is not installed: remove the taint, or install it."""
+        diagnosis = self.diagnosis
+        is_agent_unknown = diagnosis.is_left_behind(evidence)
+        agent = "its agent" if is_agent_unknown else actor.name
+        source = diagnosis.source(evidence)
+        if len(diagnosis.nodes) <= _MAX_NODES_IN_COMMAND:
+            command = kubectl("taint", "nodes", *diagnosis.nodes, f"{diagnosis.key}-")
+            confirm = ""
+        else:
+            command = ""
+            confirm = checks.node_taints("").command
+        yield ManualStep(
+            f"Remove the taint, if {agent} is no longer wanted",
+            (Row(Label.NOTE, f"remove it from {source} too, or new nodes get it again"),),
+            command=command,
+            confirm=confirm,
+            look_for="the nodes that have it",
+            result=diagnosis.agree("the node accepts pods", "the nodes accept pods"),
+            remedy=RemedyKind.OPEN_NODE,
+        )
+        action = "Install its agent again" if is_agent_unknown else f"Install {agent}"
+        install = ManualStep(action, result="it removes the taint", is_guess=is_agent_unknown)
+        yield install.with_check(
+            checks.get("daemonsets", checks.EVERYWHERE, look_for="one that is left of it")
+        )

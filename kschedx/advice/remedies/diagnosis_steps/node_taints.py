@@ -1,4 +1,10 @@
-"""The fixes for permanent taints that keep a pod off the nodes."""
+"""The fixes for a pod that permanent taints keep off the nodes.
+
+Examples are a cluster that has only control-plane nodes, and a pod that selects GPU nodes but does
+not tolerate their taint. Each `Proposer` class serves one type of diagnosis. It suggests edits,
+which a simulation then tests, or manual steps, which cannot be simulated. It can also veto edits
+that only seem to work.
+"""
 
 from collections.abc import Iterator
 
@@ -40,7 +46,11 @@ from kschedx.model.ecosystem.taints import (
 )
 
 
-def _corrected_toleration(evidence: Evidence) -> Iterator[Edits]:
+def _typo_corrections(evidence: Evidence) -> Iterator[Edits]:
+    """Yield the edit that corrects a typo, if a toleration of the pod almost matches a taint.
+
+    The typo may be in the nodes' taint (`MeantTaint`) or in the pod's toleration (`MeantValue`).
+    """
     match near_miss(evidence):
         case MeantTaint(wrong, right, nodes), _:
             yield (CorrectTaint(wrong, right, nodes),)
@@ -49,6 +59,8 @@ def _corrected_toleration(evidence: Evidence) -> Iterator[Edits]:
 
 
 class FargateOnlyProposer(Proposer):
+    """The fixes for a pod that no Fargate profile matched, in a cluster of only Fargate nodes."""
+
     diagnosis: FargateOnly
 
     useless = (Edit,)  # no change lets a second pod onto a Fargate node
@@ -67,37 +79,45 @@ class FargateOnlyProposer(Proposer):
 
 
 def _profile_step(evidence: Evidence) -> ManualStep:
-    """Return the advice to create a profile, with what gets the pod onto Fargate afterwards."""
+    """Return the advice to create a Fargate profile, and then to get the pod onto Fargate."""
     pod = evidence.pod
     owner = rollable_owner(evidence.pod, evidence.snapshot)
-    profile = f"Create a Fargate profile for namespace {pod.namespace} if none matches"
+    create = f"Create a Fargate profile for namespace {pod.namespace} if none matches"
     result = "new pods run on Fargate"
     if opts_out(pod):
-        action = f"{profile}, then remove the annotation {FARGATE_OPT_OUT[0]} from its template"
-        diff = metadata_diff(evidence, "annotations", FARGATE_OPT_OUT[0], None)
+        annotation, _ = FARGATE_OPT_OUT
+        action = f"{create}, then remove the annotation {annotation} from its template"
+        diff = metadata_diff(evidence, "annotations", annotation, None)
         return ManualStep(action, diff=diff, result=result, remedy=RemedyKind.CORRECT_VALUE)
     if not evidence.exists:
-        return ManualStep(profile, result=result, remedy=RemedyKind.CREATE_MISSING)
+        return ManualStep(create, result=result, remedy=RemedyKind.CREATE_MISSING)
+
+    # EKS matches a pod to a profile only when the pod is created, so this one must be replaced.
+    # `kubectl rollout restart` works only for the built-in kinds of workloads.
     if owner is not None and owner.replaces_waiting_pods and not is_custom_workload(owner.kind):
         name = f"{owner.kind} {owner.name}"
-        item = f"{owner.kind.lower()}/{owner.name}"
+        reference = f"{owner.kind.lower()}/{owner.name}"
         return ManualStep(
-            f"{profile}, then restart {name}",
+            f"{create}, then restart {name}",
             (Row(Label.HARM, f"restarts all pods of {name}"),),
-            kubectl("rollout", "restart", item, "-n", pod.namespace),
+            kubectl("rollout", "restart", reference, "-n", pod.namespace),
             result=result,
             remedy=RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM,
         )
-    return recreate_step(evidence, verb=f"{profile}, then delete", result=result)
+    return recreate_step(evidence, verb=f"{create}, then delete", result=result)
 
 
 class ControlPlaneOnlyProposer(Proposer):
+    """The fixes for a cluster that has only control-plane nodes.
+
+    OpenShift puts a removed control-plane taint back (`is_restored`), so it needs other advice.
+    """
+
     diagnosis: ControlPlaneOnly
 
     def allows(self, edits: Edits) -> bool:
-        return not (
-            self.diagnosis.is_restored and any(isinstance(edit, RemoveTaint) for edit in edits)
-        )
+        removes_taint = any(isinstance(edit, RemoveTaint) for edit in edits)
+        return not (self.diagnosis.is_restored and removes_taint)
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         if not self.diagnosis.is_restored:
@@ -117,29 +137,35 @@ class ControlPlaneOnlyProposer(Proposer):
         )
 
     def edits(self, evidence: Evidence) -> Iterator[Edits]:
+        """Propose removing the control-plane taints, if the cluster has a single node."""
         if len(self.diagnosis.nodes) == 1:
             node = evidence.cluster.nodes[self.diagnosis.nodes[0]]
             taints = [taint for taint in node.node.spec.taints if taint.key in CONTROL_PLANE]
-            yield tuple(RemoveTaint(node.name, t) for t in taints)
+            yield tuple(RemoveTaint(node.name, taint) for taint in taints)
 
 
 _MAX_TAINTS = 2
+"""The number of taints for which a toleration is proposed, each as a fix of its own."""
 
 
 class SelectedNodesTaintedProposer(Proposer):
+    """The fixes for a pod that selects certain nodes, but does not tolerate their taints."""
+
     diagnosis: SelectedNodesTainted
 
     def edits(self, evidence: Evidence) -> Iterator[Edits]:
-        yield from _corrected_toleration(evidence)
+        yield from _typo_corrections(evidence)
         for taint, _ in left_by_taint(evidence)[:_MAX_TAINTS]:
             yield (AddToleration(taint),)
 
 
 class AllTaintedProposer(Proposer):
+    """The fixes for a pod that does not tolerate a taint on each of the nodes that it may use."""
+
     diagnosis: AllTainted
 
     def edits(self, evidence: Evidence) -> Iterator[Edits]:
-        return _corrected_toleration(evidence)
+        return _typo_corrections(evidence)
 
     def allows(self, edits: Edits) -> bool:
         """Veto fixes that remove a well-known taint, because the provider would restore it."""

@@ -1,4 +1,10 @@
-"""The fixes for a pod whose nodeSelector or node affinity matches no node."""
+"""The fixes for a pod whose nodeSelector or node affinity matches no node.
+
+For example, the pod selects a misspelt label, names a node that is gone, or has a rule that a
+webhook has added. Each `*_steps` function or `Proposer` class serves one type of diagnosis. It
+suggests edits, which a simulation then tests, or manual steps, which cannot be simulated. `useless`
+and `allows` veto edits that only seem to work.
+"""
 
 from collections.abc import Iterator
 from typing import Final
@@ -65,51 +71,66 @@ from kschedx.model.ecosystem.taints import (
 )
 from kschedx.replay.engine.causes.placement import FailedRequirement
 
-# The fixes for required labels or nodes that the cluster lacks, and what was meant.
+# The fixes for a pod that requires labels or nodes which the cluster lacks.
 
 
-def invalid_comparison_steps(found: InvalidComparison, evidence: Evidence) -> Iterator[ManualStep]:
+def invalid_comparison_steps(
+    diagnosis: InvalidComparison, evidence: Evidence
+) -> Iterator[ManualStep]:
+    """Yield the advice for a node affinity that uses Gt or Lt with a value that is no integer."""
     yield ManualStep(
-        f"Replace {found.value} with an integer in the node affinity",
+        f"Replace {diagnosis.value} with an integer in the node affinity",
         result="the rule can match a node",
         in_template=True,
         remedy=RemedyKind.CORRECT_VALUE,
-        diff=edit_diff(evidence, CorrectValue("value", found.value, "INTEGER", r"values/\d+")),
+        diff=edit_diff(evidence, CorrectValue("value", diagnosis.value, "INTEGER", r"values/\d+")),
     )
 
 
 class NoMatchingNodeProposer(Proposer):
+    """The fixes for a pod that requires a label which no node has."""
+
     diagnosis: NoMatchingNode
 
     def edits(self, evidence: Evidence) -> Iterator[Edits]:
-        for unmet in unmet_requirements(evidence)[:1]:
-            meant = typo = correction_of(unmet, evidence.cluster.nodes.values())
-            if meant is None and (value := likely_value(unmet, evidence)):
-                meant = LabelCorrection(unmet.key, value)
-            if meant is None:
+        """Propose the label that the first unmet requirement probably meant."""
+        requirements = unmet_requirements(evidence)
+        if not requirements:
+            return
+        unmet = requirements[0]
+        correction = correction_of(unmet, evidence.cluster.nodes.values())
+        is_guess = correction is None  # the label is neither misspelt nor renamed
+        if correction is None:
+            value = likely_value(unmet, evidence)
+            if not value:
                 return
-            edit = CorrectNodeLabel(unmet.key, meant.key, meant.value, is_guess=typo is None)
-            yield (edit,)
-            if meant.renamed and meant.key in CONTROL_PLANE:  # the taint was renamed with the label
-                yield edit, AddToleration(Taint(meant.key, "", NO_SCHEDULE))
+            correction = LabelCorrection(unmet.key, value)
+        edit = CorrectNodeLabel(unmet.key, correction.key, correction.value, is_guess=is_guess)
+        yield (edit,)
+        if correction.renamed and correction.key in CONTROL_PLANE:
+            # Kubernetes renamed the taint "master" to "control-plane" along with the label.
+            yield edit, AddToleration(Taint(correction.key, "", NO_SCHEDULE))
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        if evidence.gap:
+        if evidence.gap:  # the input omits fields, so nothing can be simulated
             yield from usual_steps(evidence)
             yield save_step(evidence.snapshot, needed_resources(evidence.pod, evidence.snapshot))
-        for unmet in unmet_requirements(evidence)[:1]:
-            is_about_place = unmet.operator == "Exists" and unmet.key in (ZONE, REGION)
-            if is_about_place and correction_of(unmet, evidence.cluster.nodes.values()) is None:
-                place = unmet.key.rpartition("/")[2]
-                action = f"Give each node the label {unmet.key}, with the name of its {place}"
-                step = ManualStep(
-                    action, result="the nodes meet the rule", remedy=RemedyKind.OPEN_NODE
-                )
-                check = checks.node_labels(f"another label that names the {place}")
-                yield with_node_label(step.with_check(check), unmet.key)
+        requirements = unmet_requirements(evidence)
+        if not requirements:
+            return
+        # A cloud provider sets the zone and region labels. Elsewhere the nodes may lack them.
+        unmet = requirements[0]
+        needs_place_label = unmet.operator == "Exists" and unmet.key in (ZONE, REGION)
+        if needs_place_label and correction_of(unmet, evidence.cluster.nodes.values()) is None:
+            place = unmet.key.rpartition("/")[2]  # "zone" or "region"
+            action = f"Give each node the label {unmet.key}, with the name of its {place}"
+            step = ManualStep(action, result="the nodes meet the rule", remedy=RemedyKind.OPEN_NODE)
+            check = checks.node_labels(f"another label that names the {place}")
+            yield with_node_label(step.with_check(check), unmet.key)
 
 
-def no_nodes_steps(found: NoNodes, evidence: Evidence) -> Iterator[ManualStep]:
+def no_nodes_steps(diagnosis: NoNodes, evidence: Evidence) -> Iterator[ManualStep]:
+    """Yield the advice for a cluster without nodes, unless an autoscaler is about to add one."""
     if not evidence.gets_new_node:
         yield ManualStep(
             "Add a node pool, or scale one up from zero",
@@ -131,6 +152,12 @@ _NONE_PENDING: Final = "no pod is left Pending"
 
 
 class NamedNodeMissingProposer(Proposer):
+    """The fixes for a pod whose selector or node affinity names a node that does not exist.
+
+    The pod is `left_over` if its controller made it for that node alone, as a DaemonSet does. Such
+    a pod should not run anywhere else, so the only fix is to delete it.
+    """
+
     diagnosis: NamedNodeMissing
 
     useless = (AddNode, LabelNode)
@@ -140,62 +167,64 @@ class NamedNodeMissingProposer(Proposer):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         if self.diagnosis.left_over:
-            action = "Delete the pod, unless its controller does so first"
-            keys = (evidence.pod.key,)
+            pod_keys = (evidence.pod.key,)
             yield ManualStep(
-                action,
-                command=delete_command(keys),
+                "Delete the pod, unless its controller does so first",
+                command=delete_command(pod_keys),
                 result=_NONE_PENDING,
-                deleted_pods=keys,
+                deleted_pods=pod_keys,
                 remedy=RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM,
             )
             return
-        if any(self.edits(evidence)):
+        if any(self.edits(evidence)):  # an edit corrects the node's name
             return
-        if not _has_node_joined_since(evidence):
-            yield from self._removal(evidence)
-        # The disk may have moved to the node that has taken its place.
-        data = Row(Label.UNSURE, "whether another node has the data that the pod kept on that one")
+        if not _has_node_joined_since(evidence) and (removal := self._removal_step(evidence)):
+            yield removal
+
+        # The disk may have moved to the node that has replaced the missing one.
+        data_doubt = Row(
+            Label.UNSURE, "whether another node has the data that the pod kept on that one"
+        )
         has_data = any(v.host_path or v.persistent_volume_claim for v in evidence.pod.spec.volumes)
-        other = CorrectValue(
+        name_other_node = CorrectValue(
             "node", self.diagnosis.names[0], "OTHER_NODE", r".*hostname|values/\d+"
         )
-        diff = edit_diff(evidence, other)
+        diff = edit_diff(evidence, name_other_node)
         missing_nodes = join_few_names(self.diagnosis.names, "or")
         yield ManualStep(
             f"Bring {missing_nodes} back, or name another node in the rule",
-            (data,) if has_data else (),
+            (data_doubt,) if has_data else (),
             result="the rule matches a node",
             diff=diff if diff.lines else None,
             remedy=RemedyKind.OPEN_NODE,
         ).with_check(checks.node_labels("a node that has taken its place"))
 
-    def _removal(self, evidence: Evidence) -> list[ManualStep]:
-        """Return the step that removes a Deployment or an operator's pod that is tied to a node."""
+    def _removal_step(self, evidence: Evidence) -> ManualStep | None:
+        """Return the advice to remove a workload that may only have been needed on the lost node.
+
+        Return None unless the pod names one node, and comes from a Deployment or from an operator.
+        """
         owner = evidence.template_owner
-        operated = operator_of_pod(evidence.pod, evidence.snapshot)
-        is_removable = isinstance(owner, Deployment) or (operated and owner is None)
+        custom_resource = operator_of_pod(evidence.pod, evidence.snapshot)
+        is_removable = isinstance(owner, Deployment) or (custom_resource and owner is None)
         if len(self.diagnosis.names) > 1 or not is_removable:
-            return []
-        what = "the pod" if owner is None else f"Deployment {owner.name}"
-        gone = f"if {self.diagnosis.names[0]} is gone for good"
-        check = checks.node_history(self.diagnosis.names[0])
-        if operated is None:
-            action = f"Remove {what}, {gone} and it was only needed there"
+            return None
+        target = "the pod" if owner is None else f"Deployment {owner.name}"
+        node = self.diagnosis.names[0]
+        check = checks.node_history(node)
+        if custom_resource is None:
             step = RemoveOwnWorkload(
-                action, result=_NONE_PENDING, remedy=RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM
-            ).with_check(check)
-            return [with_removal(step, owner, evidence.snapshot)]
-        procedure = Row(Label.NOTE, "follow the operator's procedure for a lost node")
-        action = f"Remove {what} through its owner {operated}, {gone}"
-        return [
-            RemoveOwnWorkload(
-                action,
-                (procedure,),
+                f"Remove {target}, if {node} is gone for good and it was only needed there",
                 result=_NONE_PENDING,
                 remedy=RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM,
             ).with_check(check)
-        ]
+            return with_removal(step, owner, evidence.snapshot)
+        return RemoveOwnWorkload(
+            f"Remove {target} through its owner {custom_resource}, if {node} is gone for good",
+            (Row(Label.NOTE, "follow the operator's procedure for a lost node"),),
+            result=_NONE_PENDING,
+            remedy=RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM,
+        ).with_check(check)
 
 
 def _has_node_joined_since(evidence: Evidence) -> bool:
@@ -209,30 +238,35 @@ def _has_node_joined_since(evidence: Evidence) -> bool:
     return False
 
 
-# What to try in place of a node's name or a label's value that the cluster does not have.
+# What to try in place of a label's value that no node has.
 
 
 def likely_value(unmet: FailedRequirement, evidence: Evidence) -> str:
-    """Return a value to select instead of one that no node has; empty if none stands out.
+    """Return a label value to select instead of one that no node has; "" if none stands out.
 
-    That is its only variant, such as apps for apps-v1, or else the only pool that is left.
+    That is the only similar value, such as "apps" for "apps-v1". For a label that names a node
+    pool, it can also be the only pool that exists, or the only one whose taints the pod tolerates.
     """
     values = label_values(unmet.key, evidence)
     if unmet.operator != "In" or not values.isdisjoint(unmet.values) or _may_get_node(evidence):
         return ""
-    if topology_word(unmet.key) in (
-        "zone",
-        "region",
-    ):  # another place is a choice, not a correction
-        return ""
-    choices = [{near for wanted in unmet.values for near in near_names(wanted, values)}]
-    is_pool = unmet.key in POOL_LABELS or POOL_KEY.search(unmet.key)
-    if is_pool and evidence.scale_up is None:
+    if topology_word(unmet.key) in ("zone", "region"):
+        return ""  # another zone or region is the user's choice, and not a correction
+
+    similar_values = {near for wanted in unmet.values for near in near_names(wanted, values)}
+    candidate_sets = [similar_values]
+    is_pool_label = unmet.key in POOL_LABELS or POOL_KEY.search(unmet.key)
+    if is_pool_label and evidence.scale_up is None:
         nodes = evidence.cluster.nodes
         target_pools = evidence.target_pools
-        open_nodes = target_pools.access.tolerated if target_pools.prefers_pool_names else ()
-        choices += values, values & {nodes[name].labels.get(unmet.key) for name in open_nodes}
-    return next((min(each) for each in choices if len(each) == 1), "")
+        is_large_cluster = target_pools.prefers_pool_names
+        tolerated_nodes = target_pools.access.tolerated if is_large_cluster else ()
+        tolerated_pools = values & {nodes[name].labels.get(unmet.key) for name in tolerated_nodes}
+        candidate_sets += [values, tolerated_pools]
+    for candidates in candidate_sets:
+        if len(candidates) == 1:
+            return next(iter(candidates))
+    return ""
 
 
 def _may_get_node(evidence: Evidence) -> bool:
@@ -248,79 +282,93 @@ def _may_get_node(evidence: Evidence) -> bool:
 
 
 class AddedNodeRuleProposer(Proposer):
+    """The fixes for a nodeSelector or node affinity that was added when the pod was admitted."""
+
     diagnosis: AddedNodeRule
 
-    useless = (PodEdit,)
+    useless = (PodEdit,)  # the rule is not in the template, and a new pod would get it again
 
     def edits(self, evidence: Evidence) -> Iterator[Edits]:
-        found = self.diagnosis
-        for name in found.selected_nodes(evidence)[:1]:
-            if found.key not in evidence.cluster.nodes[name].labels:
-                yield (LabelNode(name, found.key, evidence.pod.spec.node_selector[found.key]),)
+        """Propose giving the added label to the first node that the pod's own rules select."""
+        key = self.diagnosis.key
+        nodes = self.diagnosis.selected_nodes(evidence)
+        if nodes and key not in evidence.cluster.nodes[nodes[0]].labels:
+            yield (LabelNode(nodes[0], key, evidence.pod.spec.node_selector[key]),)
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        found = self.diagnosis
-        then = ", and recreate the pod" if evidence.exists else ""
-        if found.annotation or found.cluster_default:
-            yield clear_annotation_step(found.annotation, evidence)
-        elif found.runtime_class:
-            added = any(
-                r.kind is RuleKind.RUNTIME_CLASS for r in evidence.template_differences.added
-            )
-            instead = Row(
-                Label.NOTE, "if the pod can do without, remove its runtimeClassName instead"
-            )
-            yield ManualStep(
-                f"Install that runtime on a node, and label it {found.requirement}",
-                () if added else (instead,),
-                result="that node meets the rule",
-                remedy=RemedyKind.OPEN_NODE,
-            ).with_check(
-                checks.manifest(
-                    "runtimeclass", found.runtime_class, "the handler that the node needs"
-                )
-            )
+        diagnosis = self.diagnosis
+        if diagnosis.annotation or diagnosis.cluster_default:
+            yield clear_annotation_step(diagnosis.annotation, evidence)
+        elif diagnosis.runtime_class:
+            yield self._install_runtime_step(evidence)
         else:
-            yield webhook_step(f"Change the webhook or policy that adds the rule{then}")
+            and_recreate = ", and recreate the pod" if evidence.exists else ""
+            yield webhook_step(f"Change the webhook or policy that adds the rule{and_recreate}")
         if is_one_per_node(evidence.pod):
+            # A DaemonSet chooses its nodes by its template, and does not see the added rule.
+            rule = diagnosis.requirement
             yield ManualStep(
-                f"Give the template of {evidence.own_workload} the rule {found.requirement} too",
+                f"Give the template of {evidence.own_workload} the rule {rule} too",
                 result="it creates no pod for the nodes that fail the rule",
                 in_template=True,
                 remedy=RemedyKind.RELAX_RULE,
-                diff=self._copy_diff(evidence),
+                diff=self._copy_rule_diff(evidence),
             )
 
-    def _copy_diff(self, evidence: Evidence) -> Diff:
-        found = self.diagnosis
+    def _install_runtime_step(self, evidence: Evidence) -> ManualStep:
+        """Return the advice for a nodeSelector that comes from the pod's RuntimeClass."""
+        # If the template does not name the RuntimeClass, the user cannot remove it there.
+        added_rules = evidence.template_differences.added
+        is_class_added = any(rule.kind is RuleKind.RUNTIME_CLASS for rule in added_rules)
+        note = Row(Label.NOTE, "if the pod can do without, remove its runtimeClassName instead")
+        runtime_class = self.diagnosis.runtime_class
+        check = checks.manifest("runtimeclass", runtime_class, "the handler that the node needs")
+        return ManualStep(
+            f"Install that runtime on a node, and label it {self.diagnosis.requirement}",
+            () if is_class_added else (note,),
+            result="that node meets the rule",
+            remedy=RemedyKind.OPEN_NODE,
+        ).with_check(check)
+
+    def _copy_rule_diff(self, evidence: Evidence) -> Diff:
+        """Return the change that copies the added rule from the pod into its template."""
+        key = self.diagnosis.key
         spec = evidence.pod.spec
-        if found.key in spec.node_selector:
-            return spec_diff(
-                evidence, {}, {found.key: spec.node_selector[found.key]}, "nodeSelector"
-            )
-        rules = [as_document(each) for each in required_expressions(spec) if each.key == found.key]
+        if key in spec.node_selector:
+            return spec_diff(evidence, {}, {key: spec.node_selector[key]}, "nodeSelector")
+        rules = [as_document(rule) for rule in required_expressions(spec) if rule.key == key]
         terms = {"nodeSelectorTerms": [{"matchExpressions": rules[:1]}]}
         return spec_diff(evidence, {}, terms, f"affinity.nodeAffinity.{REQUIRED}")
 
 
 class OutdatedNodeRuleProposer(Proposer):
+    """The fixes for a pod with a node rule that a new pod would probably not have.
+
+    If `diagnosis.by_template`, the owner's template lacks the rule. Otherwise its other pods do.
+    """
+
     diagnosis: OutdatedNodeRule
 
     useless = (LabelNode, LabelNodes)  # no node needs a label that no new pod asks for
 
     def allows(self, edits: Edits) -> bool:
-        is_current = self.diagnosis.by_template and any(isinstance(e, PodEdit) for e in edits)
-        return super().allows(edits) and not is_current
+        """Also veto edits of the template, if the template no longer has the rule anyway."""
+        edits_template = any(isinstance(edit, PodEdit) for edit in edits)
+        return super().allows(edits) and not (self.diagnosis.by_template and edits_template)
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        owner = evidence.own_workload
-        source = "a webhook adds it" if self.diagnosis.by_template else f"change it in {owner}"
-        if not self.diagnosis.by_template and evidence.template_differences.not_in_resource:
+        if self.diagnosis.by_template:
+            source = "a webhook adds it"
+        elif evidence.template_differences.not_in_resource:  # nor does the custom resource have it
             source = "a webhook or its operator adds it"
+        else:
+            source = f"change it in {evidence.own_workload}"
         yield recreate_step(evidence, Row(Label.NOTE, f"if the new pod has the rule too, {source}"))
 
 
 class OutdatedRevisionProposer(Proposer):
+    """The vetoes for a pod of a StatefulSet's old revision, when the current revision would fit."""
+
     diagnosis: OutdatedRevision
 
     useless = (AddNode, LabelNode, LabelNodes)  # they would only start the old revision

@@ -1,4 +1,10 @@
-"""What an investigation calls for: the proposals for its diagnosis, and the steps for its leads."""
+"""Collects the advice for a pod's diagnosis, and for the faults that lie behind that diagnosis.
+
+The diagnosis says what the pod waits for, such as a volume. A lead is a finding on whose fault that
+is, such as "the CSI driver keeps crashing", and the actor is the component that should provide what
+the pod needs. `Proposals` merges the steps for the diagnosis with the steps for its leads, so that
+the repair of the root cause comes first.
+"""
 
 from collections.abc import Iterator
 from functools import partial
@@ -54,11 +60,14 @@ from kschedx.model.cluster.printed_commands import (
 )
 from kschedx.model.cluster.programs import Program
 
-_DEADLOCKS: Final = {
+_DEADLOCK_ACTIONS: Final = {
     NeedKind.VOLUME: "Give {} a volume that another provisioner makes, or an emptyDir",
     NeedKind.WEBHOOK: "Let the webhook skip the namespace of {}, with a namespaceSelector",
 }
-"""The way out for an actor that needs what it provides."""
+"""The way out for an actor that needs what it provides itself. `{}` is the actor's name.
+
+For example, a webhook's own pod cannot be created while that webhook is down.
+"""
 _DEADLOCK_CHECKS: Final = {
     NeedKind.VOLUME: checks.storage_drivers("a class of another provisioner"),
     NeedKind.WEBHOOK: checks.get(
@@ -67,18 +76,19 @@ _DEADLOCK_CHECKS: Final = {
     ),
 }
 _RESTART_KUBELET: Final = "ssh ITS_ADDRESS sudo systemctl restart kubelet"
-_NAMESPACE_NAME: Final = "kubernetes.io/metadata.name"
-_REPAIRS: Final = {
+_NAMESPACE_NAME_LABEL: Final = "kubernetes.io/metadata.name"
+_REPAIR_ACTIONS: Final = {
     OUT_OF_MEMORY: "Give {} a higher memory limit, as it was OOMKilled",
     LOST_SANDBOX: "Check the container runtime of {1}, as {0} gets no sandbox there either",
 }
-"""The remedy for a state of an actor's pod, with the actor's name and its node."""
+"""The instruction for a known state of an actor's pod, formatted with (actor's name, node)."""
 
 
 class Proposals(Record, dict=True):
     """The manual steps and the edits that a diagnosis and its leads call for."""
 
     found: TracedDiagnosis
+    """The diagnosis, with its evidence and its leads."""
 
     @cached_property
     def proposer(self) -> Proposer:
@@ -86,47 +96,57 @@ class Proposals(Record, dict=True):
 
     @cached_property
     def manual_steps(self) -> tuple[ManualStep, ...]:
-        """The advice that no replay can test. The repair of the deepest fault comes first."""
-        steps, lead = (
-            list(self.proposer.manual_steps(self.found.evidence)),
-            self.found.decisive_lead,
-        )
-        of_lead = tuple(lead_steps(lead)) if lead else ()
-        if of_lead:  # its step says where to look, and comes first
-            first_kind = of_lead[0].remedy
-            kept = (step for step in steps if step.changes or step.always)
-            steps = [
-                replace(step, is_guess=step.is_guess or step.remedy < first_kind) for step in kept
-            ]
+        """The advice that no simulation can test. The repair of the root cause comes first."""
+        diagnosis_steps = list(self.proposer.manual_steps(self.found.evidence))
+        main_lead = self.found.decisive_lead
+        main_lead_steps = tuple(lead_steps(main_lead)) if main_lead else ()
+        if main_lead_steps:
+            diagnosis_steps = _subordinate_to_lead(diagnosis_steps, main_lead_steps[0])
         if not self.found.is_stuck and (wait := wait_step(self.found.evidence)) is not None:
-            steps.insert(0, wait)
-        # Where to look is the nearest that an answer gets to a repair of the fault at the root.
-        first = (
+            diagnosis_steps.insert(0, wait)
+
+        # A step of the main lead counts as a repair even if it only says where to look. That is the
+        # nearest that an answer can get to repairing the root cause.
+        root_cause_steps = [
             replace(step, repairs_cause=step.repairs_cause or step.remedy.is_repair)
-            for step in of_lead
-        )
-        others = (
-            replace(step, is_guess=True)  # a guess comes after the plain remedy
-            if each.certainty is Certainty.POSSIBLE and step.remedy is not RemedyKind.WAIT
-            else step
-            for each in self.found.leads
-            if each is not lead
-            for step in lead_steps(each)
-        )
-        by_effect: dict[object, ManualStep] = {}
-        for step in (*first, *steps, *others):
-            by_effect.setdefault(_effect_of(step), step)
-        return tuple(by_effect.values())
+            for step in main_lead_steps
+        ]
+        unique_steps: dict[object, ManualStep] = {}
+        for step in (*root_cause_steps, *diagnosis_steps, *self._steps_of_other_leads(main_lead)):
+            unique_steps.setdefault(_duplicate_key(step), step)
+        return tuple(unique_steps.values())
+
+    def _steps_of_other_leads(self, main_lead: Lead | None) -> Iterator[ManualStep]:
+        for lead in self.found.leads:
+            if lead is main_lead:
+                continue
+            for step in lead_steps(lead):
+                if lead.certainty is Certainty.POSSIBLE and step.remedy is not RemedyKind.WAIT:
+                    yield replace(step, is_guess=True)  # a guess is listed after the plain fixes
+                else:
+                    yield step
 
     @cached_property
     def edits(self) -> tuple[Edits, ...]:
         """The sets of edits that address the cause. The search for fixes tries them first."""
-        found = (step.edits for step in self.manual_steps if step.edits)
-        return (*found, *self.proposer.edits(self.found.evidence))
+        edits_of_steps = (step.edits for step in self.manual_steps if step.edits)
+        return (*edits_of_steps, *self.proposer.edits(self.found.evidence))
 
 
-def _effect_of(step: ManualStep) -> object:
-    """Return a key that is equal for two steps that correct the same value."""
+def _subordinate_to_lead(steps: list[ManualStep], lead_step: ManualStep) -> list[ManualStep]:
+    """Return the steps of a diagnosis that are still useful after the first step of its lead."""
+    useful_steps = []
+    for step in steps:
+        # The lead already says where to look, so a step that only reads or waits is dropped.
+        if step.changes or step.always:
+            # Fixes are sorted by kind. As a guess, a step of an earlier kind stays behind the lead.
+            is_guess = step.is_guess or step.remedy < lead_step.remedy
+            useful_steps.append(replace(step, is_guess=is_guess))
+    return useful_steps
+
+
+def _duplicate_key(step: ManualStep) -> object:
+    """Return a key for finding duplicates. Two steps that correct the same value share a key."""
     match step.edits:
         case (CorrectValue() as edit,):
             return edit.wrong, edit.right
@@ -134,21 +154,24 @@ def _effect_of(step: ManualStep) -> object:
 
 
 def lead_steps(lead: Lead) -> Iterator[ManualStep]:
-    """Yield what a person can do about a lead."""
+    """Yield the steps that a person can take about a lead; none if the lead is a mere remark."""
     if (facts := lead.facts) is None:
         return
     evidence = facts.evidence
+    # The lead is about an actor, or else about the object that has or reports the fault.
     match lead.code, facts.actor or facts.item:
         case _, Actor() as actor:
             yield from _actor_steps(lead, actor, facts)
-        case "similar-name", _ if facts.meant:
+        case "similar-name", _ if (
+            facts.meant
+        ):  # a wrong value, with the one that was probably meant
             yield edit_step(CorrectValue.of(facts.meant), evidence)
         case "revision-changed", Workload() as workload:
             yield from _revision_steps(lead, workload, facts)
         case "pod-outdated", Object() as item:
-            yield _delete_outdated(item, evidence)
+            yield _delete_outdated_step(item, evidence)
         case "node-unregistered", _:
-            yield _register_node(facts.node)
+            yield _register_node_step(facts.node)
         case "node-at-fault", _:
             yield ManualStep(
                 f"Check the logs of the kubelet and the container runtime of {facts.node}",
@@ -161,10 +184,11 @@ def lead_steps(lead: Lead) -> Iterator[ManualStep]:
                 result="the node becomes Ready",
             ).with_check(checks.described(node, "its other conditions, and its events"))
         case "condition" | "warning", Object() as item:
-            yield _read_error(item, evidence)
+            yield _read_error_step(item, evidence)
 
 
 def _revision_steps(lead: Lead, workload: Workload, facts: LeadFacts) -> Iterator[ManualStep]:
+    """Yield the steps that take back what the workload's latest revision has changed."""
     if facts.meant:
         yield edit_step(RestoreValue.of(facts.meant), facts.evidence, is_sure=True)
     if facts.is_scheduled and (undo := UndoRollout.of(workload, facts.evidence.snapshot)):
@@ -172,7 +196,8 @@ def _revision_steps(lead: Lead, workload: Workload, facts: LeadFacts) -> Iterato
         yield replace(undo.as_manual_step(is_cause=is_cause), edits=(undo,))
 
 
-def _read_error(item: Object, evidence: Evidence) -> ManualStep:
+def _read_error_step(item: Object, evidence: Evidence) -> ManualStep:
+    """Return the advice to read up on an error that an object reports, as no fix is known."""
     check = checks.described(item, "its other conditions and events")
     if isinstance(item, Node):
         check = checks.kubelet_log(item.name)
@@ -180,8 +205,8 @@ def _read_error(item: Object, evidence: Evidence) -> ManualStep:
     return no_fix_step(f"Read more on that error of {name}", check)
 
 
-def _delete_outdated(item: Object, evidence: Evidence) -> ManualStep:
-    """Return the step that deletes a pod or a Job which has an earlier template."""
+def _delete_outdated_step(item: Object, evidence: Evidence) -> ManualStep:
+    """Return the step that deletes a pod or a Job which was made from an earlier template."""
     if isinstance(item, Pod) and (owner := evidence.template_owner):
         return ManualStep(
             f"Delete the pod, so that {object_name(owner, item.namespace)} recreates it",
@@ -198,16 +223,16 @@ def _delete_outdated(item: Object, evidence: Evidence) -> ManualStep:
     )
 
 
-def _register_node(name: str) -> ManualStep:
-    """Return the step for a machine without a Node. Its name may be unknown."""
-    step = partial(ManualStep, result="a node joins the cluster")
+def _register_node_step(name: str) -> ManualStep:
+    """Return the step for a machine that has no Node object. `name` is empty if it is unknown."""
+    make_step = partial(ManualStep, result="a node joins the cluster")
     if name:
-        return step(
+        return make_step(
             f"Restart the kubelet of {name}, as it registers its Node only when it starts",
             command=_RESTART_KUBELET,
         ).with_check(checks.kubelet_log(name, "errors that its Node is not found"))
     action = "Find the instance that has not joined, and read its log or terminate it"
-    return step(action).with_check(
+    return make_step(action).with_check(
         checks.columns(
             "nodes", INSTANCE=".spec.providerID", look_for="the instances that have joined"
         )
@@ -215,20 +240,21 @@ def _register_node(name: str) -> ManualStep:
 
 
 def _actor_steps(lead: Lead, actor: Actor, facts: LeadFacts) -> Iterator[ManualStep]:
-    program = actor.program
+    """Yield the steps for a lead about the component that should provide what the pod needs."""
+    program = actor.program  # the workload or pods that were identified as the actor, if any
     if lead.code == "actor-starting":
         yield advise_waiting(f"Wait until {lead.subject} has started")
-    elif lead.behind and (deeper := tuple(lead_steps(lead.behind))):
-        yield from deeper  # the deepest fault is repaired first
+    elif lead.behind and (deeper_steps := tuple(lead_steps(lead.behind))):
+        yield from deeper_steps  # the actor waits for something in turn, which is repaired first
     elif lead.code == "actor-idle":
-        yield _restart_leader(actor) or check_step(actor)
+        yield _restart_leader_step(actor) or check_step(actor)
     elif program and lead.code == "actor-waits-for-itself":
-        yield _with_doubt(_end_deadlock(actor.need, program), actor, program)
+        yield _with_doubt(_end_deadlock_step(actor.need, program), actor, program)
     elif program and lead.code in ("actor-broken", CIRCLE):
         if actor.pod is not None and actor.is_broken:
-            step = _repair_pod(actor_title(actor, program), actor.pod, facts)
+            step = _repair_pod_step(actor_title(actor, program), actor.pod, facts)
         else:
-            step = _provide_pod(actor, program, facts)
+            step = _provide_pod_step(actor, program, facts)
         if step.changes and not step.result:
             step = replace(step, result=actor.need.result)
         yield _with_doubt(step, actor, program)
@@ -236,14 +262,20 @@ def _actor_steps(lead: Lead, actor: Actor, facts: LeadFacts) -> Iterator[ManualS
         yield check_step(actor)
 
 
-def _restart_leader(actor: Actor) -> ManualStep | None:
-    """Return the advice for an idle leader that renews its Lease, unless its log can be read."""
+def _restart_leader_step(actor: Actor) -> ManualStep | None:
+    """Return the advice to restart an actor that holds its leader Lease, but does no work.
+
+    Return None if no Lease names the leader, or if the actor has a known pod whose log can be read.
+    """
     lease = actor.lease
     has_log = actor.pod is not None and actor.certainty is Certainty.SEEN
-    if has_log or lease is None or not (holder := lease.spec.holder_identity.partition("_")[0]):
+    if has_log or lease is None:
+        return None
+    host = lease.spec.holder_identity.partition("_")[0]  # usually the identity is HOSTNAME_UUID
+    if not host:
         return None
     return ManualStep(
-        f"Read the log of {actor.name} on {holder}, and restart it there",
+        f"Read the log of {actor.name} on {host}, and restart it there",
         (ASK_PROVIDER,) if actor.known.may_be_hidden else (),
         result="a new leader takes over",
         confirm=describe_command(lease),
@@ -251,48 +283,54 @@ def _restart_leader(actor: Actor) -> ManualStep | None:
     )
 
 
-def _end_deadlock(need: Need, program: Program) -> ManualStep:
+def _end_deadlock_step(need: Need, program: Program) -> ManualStep:
+    """Return the step for a program that waits for a volume or a webhook that it provides."""
     name = program.title()
-    way_out = ManualStep(_DEADLOCKS[need.kind].format(name), result=f"{name} can start").with_check(
-        _DEADLOCK_CHECKS[need.kind]
-    )
+    action = _DEADLOCK_ACTIONS[need.kind].format(name)
+    step = ManualStep(action, result=f"{name} can start").with_check(_DEADLOCK_CHECKS[need.kind])
     if need.kind is NeedKind.WEBHOOK:
-        rule = {"key": _NAMESPACE_NAME, "operator": "NotIn", "values": [program.namespace]}
+        rule = {"key": _NAMESPACE_NAME_LABEL, "operator": "NotIn", "values": [program.namespace]}
         after = {"matchExpressions": [rule]}
         diff = diff_of("Its configuration", {}, after, "webhooks[*].namespaceSelector")
-        way_out = replace(way_out, diff=diff)
-    return way_out
+        step = replace(step, diff=diff)
+    return step
 
 
 def _with_doubt(step: ManualStep, actor: Actor, program: Program) -> ManualStep:
-    """Add to a step that the program only resembles the actor, if that is so."""
+    """Return the step with an Unsure row, unless it is certain that `program` is the actor."""
     if actor.certainty is Certainty.SEEN:
         return step
     doubt = Row(Label.UNSURE, f"whether that {program.kind} is meant to {actor.need.task}")
     return replace(step, notes=(*step.notes, doubt))
 
 
-def _repair_pod(name: str, pod: Pod, facts: LeadFacts) -> ManualStep:
-    """Return the step for an actor whose pod is broken."""
+def _repair_pod_step(actor_name: str, pod: Pod, facts: LeadFacts) -> ManualStep:
+    """Return the step for an actor whose pod is Pending or not Ready."""
     fault = fault_of(pod, facts.evidence.cluster)
     if fault is not None and (fault.container or not pod.pending):
-        action = _REPAIRS.get(fault.state, "Repair {}").format(name, pod.spec.node_name)
+        action = _REPAIR_ACTIONS.get(fault.state, "Repair {}").format(
+            actor_name, pod.spec.node_name
+        )
         diff = memory_diff(pod, fault.container) if fault.state == OUT_OF_MEMORY else None
         log = Check(log_command(pod, fault.container), "the last error")
         return ManualStep(action, diff=diff).with_check(log)
-    step = ManualStep(f"Repair {name}", confirm=kschedx("why", pod.key))
-    if facts.followed is None:
+
+    # There is no log to read, so the user should ask kschedx about the actor's pod.
+    step = ManualStep(f"Repair {actor_name}", confirm=kschedx("why", pod.key))
+    actor_diagnosis = facts.followed
+    if actor_diagnosis is None:
         return step
-    deeper = Proposals(facts.followed).manual_steps
-    if any(lead.code == CIRCLE for lead in facts.followed.leads):  # its answer would point back
-        found_checks = (Check(each.confirm, each.look_for) for each in deeper if each.confirm)
-        step = step.with_check(next(found_checks, checks.described(pod, "its events")))
-    if deeper and deeper[0].changes:
-        return replace(step, notes=(Row(Label.NOTE, f"for its pod: {deeper[0].action}"),))
+    deeper_steps = Proposals(actor_diagnosis).manual_steps
+    if any(lead.code == CIRCLE for lead in actor_diagnosis.leads):
+        # The pods wait for each other, so the answer of `kschedx why` would only point back here.
+        deeper_checks = (Check(s.confirm, s.look_for) for s in deeper_steps if s.confirm)
+        step = step.with_check(next(deeper_checks, checks.described(pod, "its events")))
+    if deeper_steps and deeper_steps[0].changes:
+        return replace(step, notes=(Row(Label.NOTE, f"for its pod: {deeper_steps[0].action}"),))
     return step
 
 
-def _provide_pod(actor: Actor, program: Program, facts: LeadFacts) -> ManualStep:
+def _provide_pod_step(actor: Actor, program: Program, facts: LeadFacts) -> ManualStep:
     """Return the step for an actor that has no pod, or none on the node that needs it."""
     workload = program.workload
     name = actor_title(actor, program)
@@ -301,27 +339,35 @@ def _provide_pod(actor: Actor, program: Program, facts: LeadFacts) -> ManualStep
         return ManualStep(
             f"Let {name} run on {actor.node}: check its selector and its tolerations"
         ).with_check(checks.node_state(actor.node, "its labels and its taints"))
+
+    # The actor is a DaemonSet whose selector, affinity or tolerations exclude the node.
     node = evidence.cluster.nodes.get(actor.node)
-    if workload.one_per_node and node and (excluded := why_excluded(workload, node)):
-        if meant := misspelt_taint(workload, node, evidence):
-            edit = CorrectTaint(meant.wrong, meant.right, meant.nodes)
+    if workload.one_per_node and node and (exclusion := why_excluded(workload, node)):
+        if typo := misspelt_taint(workload, node, evidence):
+            edit = CorrectTaint(typo.wrong, typo.right, typo.nodes)
             return ManualStep(
                 capitalized(edit.message), (), edit.command, remedy=RemedyKind.CORRECT_VALUE
             )
-        return [*inclusion_steps(excluded[1], workload, node)][-1]
-    if facts.followed and (deeper := Proposals(facts.followed).manual_steps):
-        return replace(deeper[0], in_template=False, result="")
-    step = reading_step(
+        _, action = exclusion
+        # For a nodeSelector there may be two steps. The last is the one that labels the node.
+        return list(inclusion_steps(action, workload, node))[-1]
+
+    # The actor's workload has a diagnosis of its own, which says why it has no pod.
+    if facts.followed and (deeper_steps := Proposals(facts.followed).manual_steps):
+        # The template and the result in that step are the actor's, and not the user's pod's.
+        return replace(deeper_steps[0], in_template=False, result="")
+
+    if not workload.one_per_node and workload.replicas == 0:
+        scale_up = ManualStep(f"Scale {name} to 1 replica, unless it was stopped on purpose")
+        scale_up = with_replicas(scale_up, workload, 1, evidence.snapshot)
+        if scale_up.command or scale_up.diff:
+            return scale_up
+    return reading_step(
         f"Find out why {name} has no pod",
         describe_command(workload),
         look_for="its number of replicas, and a Warning",
     )
-    if not workload.one_per_node and workload.replicas == 0:
-        scale = ManualStep(f"Scale {name} to 1 replica, unless it was stopped on purpose")
-        scale = with_replicas(scale, workload, 1, evidence.snapshot)
-        step = scale if scale.command or scale.diff else step
-    return step
 
 
 proposals_for: Final = cached_by_identity(Proposals, size=4)
-"""Returns the proposals for an investigation. Several remedies read them."""
+"""Returns the `Proposals` for a diagnosis. They are cached, as several remedies read them."""

@@ -1,4 +1,10 @@
-"""The base class of proposers."""
+"""The base class of proposers, which know the fixes for one type of diagnosis.
+
+A diagnosis says why a pod is Pending, for example because no node has a label that it selects. Its
+proposer suggests edits, which a simulation then tests, and manual steps, which cannot be simulated.
+It can also veto edits that other parts of kschedx have found. `table.py` says which proposer
+belongs to which diagnosis.
+"""
 
 from collections.abc import Callable, Iterable
 from typing import Any, ClassVar
@@ -14,11 +20,12 @@ from kschedx.diagnosis.explain.evidence import Evidence
 class Proposer:
     """The edits and the manual steps that one diagnosis calls for.
 
-    A subclass narrows the type of `diagnosis`.
+    A subclass narrows the type of `diagnosis`. The `evidence` that the methods take is all that is
+    known about the pod and its cluster.
     """
 
     useless: ClassVar[tuple[type[Edit], ...]] = ()
-    """The kinds of edits that are never offered, even if the pod gets a node in their replay."""
+    """The types of edits that are never offered, even if a simulation gives the pod a node."""
 
     def __init__(self, diagnosis: Diagnosis) -> None:
         self.diagnosis = diagnosis
@@ -28,7 +35,10 @@ class Proposer:
         return ()
 
     def edits(self, evidence: Evidence) -> Iterable[Edits]:
-        """Yield candidate fixes, each a set of edits. The search for fixes tries them first."""
+        """Yield candidate fixes, each a set of edits. The search for fixes tries them first.
+
+        By default, each candidate corrects one value that the diagnosis takes for a typo.
+        """
         return ((CorrectValue.of(meant),) for meant in self.diagnosis.meant_values(evidence))
 
     def allows(self, edits: Edits) -> bool:
@@ -36,9 +46,10 @@ class Proposer:
         return not any(isinstance(edit, self.useless) for edit in edits)
 
     def last_steps(self, evidence: Evidence, offered: Edits) -> Iterable[ManualStep]:
-        """Yield advice to add to the fixes with the `offered` edits.
+        """Yield the advice to add after all other fixes have been found.
 
-        By default, only if there is no such fix.
+        `offered` has the edits of those fixes. By default, general advice is added only if there
+        are none.
         """
         return () if offered else last_resort_steps(evidence)
 
@@ -48,7 +59,7 @@ StepsFunction = Callable[[Any, Evidence], Iterable[ManualStep]]
 
 
 class StepsProposer(Proposer):
-    """The proposer for a diagnosis that has only manual steps of its own."""
+    """The proposer for a diagnosis that needs only a `StepsFunction`, and no subclass."""
 
     def __init__(self, diagnosis: Diagnosis, steps: StepsFunction) -> None:
         super().__init__(diagnosis)

@@ -1,4 +1,9 @@
-"""Offer the steps that the diagnosis of the waiting pod calls for, such as installing a driver."""
+"""The remedy that offers the manual steps for a waiting pod's diagnosis.
+
+A remedy is one source of fixes for an `Incident`, which is a workload whose pods do not run. Most
+remedies propose edits that a simulation then tests. This one offers the advice that cannot be
+simulated, such as "Install the driver" if the pod's DeviceClass does not exist.
+"""
 
 from collections.abc import Iterator
 from typing import Final
@@ -16,30 +21,42 @@ from kschedx.base.record import replace
 
 
 def _propose(incident: Incident) -> Iterator[Proposal]:
-    found = incident.investigation
-    if found is None:
+    """Yield a candidate fix for each manual step that the pod's diagnosis calls for."""
+    investigation = incident.investigation
+    if investigation is None:
         return
-    evidence = found.evidence
-    steps = [step for step in proposals_for(found).manual_steps if reaches_cause(step, incident)]
-    foreign = found.diagnosis.foreign_rule(evidence)
+    evidence = investigation.evidence
+    all_steps = proposals_for(investigation).manual_steps
+    steps = [step for step in all_steps if reaches_cause(step, incident)]
+
+    # A foreign rule is a difference between the pod and its template, as a webhook may cause.
+    foreign = investigation.diagnosis.foreign_rule(evidence)
     if foreign is not None and (step := foreign_rule_step(foreign, evidence)):
-        steps.insert(0, step if foreign.decides else replace(step, is_guess=True))
+        if not foreign.decides:  # the rule is not the pod's main problem
+            step = replace(step, is_guess=True)
+        steps.insert(0, step)
 
     for step in dict.fromkeys(steps):
         candidate = Candidate.of_manual_step(step)
         if step.remedy is RemedyKind.WAIT and step == wait_step(evidence):
+            # What happens if nobody acts can be simulated, so this step gets an outcome.
             candidate = replace(candidate, outcome=evidence.waiting_outcome)
         yield candidate
 
 
 def reaches_cause(step: ManualStep, incident: Incident) -> bool:
-    """Return False if the step changes the template, and the cause is not in it."""
-    found = incident.investigation
-    if found is None or not step.in_template:
+    """Return whether a step can help, which it cannot if it edits a template that is not at fault.
+
+    The template is not at fault if the pod would fit once its outdated Job is recreated, or if the
+    rule that blocks the pod does not come from the template.
+    """
+    investigation = incident.investigation
+    if investigation is None or not step.in_template:
         return True
-    if incident.facts.has_outdated_template and new_job(found.evidence, incident.scheduler):
+    evidence = investigation.evidence
+    if incident.facts.has_outdated_template and new_job(evidence, incident.scheduler):
         return False
-    foreign = found.diagnosis.foreign_rule(found.evidence)
+    foreign = investigation.diagnosis.foreign_rule(evidence)
     return foreign is None or not foreign.replaces_template_steps
 
 

@@ -1,4 +1,9 @@
-"""The table of proposers. Only that of the diagnosed cause is loaded."""
+"""The table that says which function or class proposes the fixes for each diagnosis.
+
+A diagnosis says why a pod is Pending, and has a public code such as "claim-missing". The entries
+are dotted names in this package, and not imports, so that kschedx loads only the module for the
+diagnosis at hand.
+"""
 
 from typing import Final
 
@@ -8,14 +13,14 @@ from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 
 PROPOSERS: Final = {
     "no-pod-slot": "capacity.no_pod_slot_steps",
-    "autoscaler-held-back": "capacity.autoscaler_held_back_steps",
+    "autoscaler-held-back": "autoscaler_obstacles.autoscaler_held_back_steps",
     "preemption-refused": "capacity.preemption_refused_steps",
     "resource-used-up": "capacity.resource_used_up_steps",
     "nodes-full": "capacity.nodes_full_steps",
-    "pod-too-large": "capacity.PodTooLargeProposer",
-    "request-raised": "capacity.RequestRaisedProposer",
-    "devices-unhealthy": "capacity.devices_unhealthy_steps",
-    "resource-missing": "capacity.ResourceMissingProposer",
+    "pod-too-large": "large_requests.PodTooLargeProposer",
+    "request-raised": "large_requests.RequestRaisedProposer",
+    "devices-unhealthy": "missing_resources.devices_unhealthy_steps",
+    "resource-missing": "missing_resources.ResourceMissingProposer",
     "device-claim-not-created": "devices.device_claim_not_created_steps",
     "device-class-missing": "devices.device_class_missing_steps",
     "devices-out-of-reach": "devices.devices_out_of_reach_steps",
@@ -90,9 +95,9 @@ PROPOSERS: Final = {
     "driver-not-on-node": "storage.volumes.driver_not_on_node_steps",
     "storage-full": "storage.volumes.storage_full_steps",
     "volume-limit": "storage.volumes.volume_limit_steps",
-    "provisioning-failed": "storage.unbound.ProvisioningFailedProposer",
-    "provisioner-absent": "storage.unbound.ProvisionerAbsentProposer",
-    "volume-not-created": "storage.unbound.VolumeNotCreatedProposer",
+    "provisioning-failed": "storage.provisioners.ProvisioningFailedProposer",
+    "provisioner-absent": "storage.provisioners.ProvisionerAbsentProposer",
+    "volume-not-created": "storage.provisioners.VolumeNotCreatedProposer",
     "claim-tied-to-node": "storage.volumes.ClaimTiedToNodeProposer",
     "volume-node-gone": "storage.volumes.VolumeNodeGoneProposer",
     "volume-unreachable": "storage.volumes.VolumeUnreachableProposer",
@@ -116,7 +121,7 @@ PROPOSERS: Final = {
     "service-account-missing": "workloads.refusals.ServiceAccountMissingProposer",
     "resources-invalid": "workloads.refusals.ResourcesRefusedProposer",
     "limit-range-violated": "workloads.refusals.ResourcesRefusedProposer",
-    "webhook-fails": "workloads.refusals.webhook_fails_steps",
+    "webhook-fails": "workloads.failing_webhooks.webhook_fails_steps",
     "pod-security-violated": "workloads.refusals.pod_security_violated_steps",
     "no-security-policy": "workloads.refusals.NoSecurityPolicyProposer",
     "no-security-constraint": "workloads.refusals.NoSecurityConstraintProposer",
@@ -136,11 +141,14 @@ PROPOSERS: Final = {
     "wants-no-pods": "workloads.states.wants_no_pods_steps",
     "no-pending-pod": "workloads.states.no_pending_pod_steps",
 }
-"""The `Proposer` or the `StepsFunction` for each diagnosis that has fixes of its own, by code."""
+"""The name of a `Proposer` subclass or of a `StepsFunction`, by the code of the diagnosis.
+
+A diagnosis that is not listed gets the defaults of the base class `Proposer`.
+"""
 
 
 def proposer_for(diagnosis: Diagnosis) -> Proposer:
-    """Return what proposes the fixes for a diagnosis."""
+    """Return the proposer of fixes for a diagnosis, and import its module if necessary."""
     if (name := PROPOSERS.get(diagnosis.code)) is None:
         return Proposer(diagnosis)
     entry = Deferred[type[Proposer] | StepsFunction](f"{__package__}.{name}").value

@@ -1,4 +1,10 @@
-"""Which fixes can be proved for a pod of pasted text, which lacks some of its fields."""
+"""Decides which fixes can be trusted if the input is pasted text that omits some fields.
+
+For example, `kubectl describe pod` does not print the pod's affinity. A fix that works in the
+simulation could then still fail in the cluster, because of a rule that kschedx has not seen. Such a
+fix counts as certain only if other facts rule that out. Otherwise the user is told how to save the
+complete objects.
+"""
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
@@ -25,92 +31,122 @@ from kschedx.model.cluster.placement import is_hard
 from kschedx.model.snapshot import unknown_fields as unknown
 from kschedx.model.snapshot.snapshot import Snapshot
 
-_LISTED: Final = (CPU, MEMORY)
-_PROVABLE: Final = frozenset(
+_LISTED_RESOURCES: Final = (CPU, MEMORY)
+"""The resources whose requests `kubectl describe node` lists for each of the node's pods."""
+_PROVABLE_EDITS: Final = frozenset(
     ("lower-request", "cap-request", "raise-max-pods", "uncordon", "remove-taint", "add-toleration")
 ) | {ReduceReplicas.code}
-"""The edits that change no label, and no rule about labels."""
+"""The codes of the edits that change no label, and no rule about labels."""
 
 
 def may_offer(edit: Edit, evidence: Evidence) -> bool:
-    """Return whether the input could ever prove an edit, so that the search should try it."""
-    return edit.code in _PROVABLE or not lacking(evidence.pod, evidence.snapshot)
+    """Return whether the input could ever prove that an edit works, so that it is worth trying."""
+    return edit.code in _PROVABLE_EDITS or not lacking(evidence.pod, evidence.snapshot)
 
 
 def is_certain(fix: Candidate, evidence: Evidence) -> bool:
-    """Return whether no unknown field can defeat the fix. A manual step promises nothing.
+    """Return whether no unknown field can defeat the fix.
 
-    No message shows that. The scheduler records the first filter that rejects a node, and the rules
-    about other pods come last. Only the pods that already run can show what these rules allow.
+    A lone manual step counts as certain, because it promises nothing.
+
+    The scheduler's recorded message is not proof enough. It has only the first filter that rejects
+    each node, and the rules about other pods come last. Only the pods that already run can show
+    what those rules allow.
     """
     pod = evidence.pod
     snapshot = evidence.snapshot
-    recorded = evidence.agreement.recorded
-    if not fix.replayed or any(_is_blind(step, snapshot) for step in fix.steps):
+    recorded_message = evidence.agreement.recorded
+    if not fix.replayed or any(_patches_unknown_field(step, snapshot) for step in fix.steps):
         return fix.codes == (ManualStep.code,)
-    if not (lacks := lacking(pod, snapshot)):
+    missing_fields = lacking(pod, snapshot)
+    if not missing_fields:
         return True
+
     if len(fix.edits) == 1 and isinstance(edit := fix.edits[0], ReduceReplicas):
-        owner = template_owner(pod, snapshot)  # a pod that the input lacks might be a running one
-        is_known = owner is not None and unknown.REPLICAS not in snapshot.unknown_fields_of(owner)
-        return is_known and edit.before == edit.after + (fix.waiting_count or 1)
-    # Spread rules have options that are not printed, and a device claim shows only in the message.
+        # Dropping exactly the waiting pods needs no scheduling. But the number of replicas must be
+        # known, since a pod that the input lacks might be a running one.
+        owner = template_owner(pod, snapshot)
+        if owner is None or unknown.REPLICAS in snapshot.unknown_fields_of(owner):
+            return False
+        return edit.before == edit.after + (fix.waiting_count or 1)
+
+    # Spread rules have options that are not printed. A device claim shows only in the message, as
+    # "still not schedulable" comes from the scheduler's plugin for devices.
     has_other_rules = (
         unknown.SPREAD in snapshot.unknown_fields_of(pod)
         or any(map(is_hard, pod.spec.topology_spread_constraints))
         or any(volume.ephemeral for volume in pod.spec.volumes)
-        or "still not schedulable" in recorded
+        or "still not schedulable" in recorded_message
     )
+    lacks_only_affinities = missing_fields in ((AFFINITY,), (OTHER_RULES,))
     return (
-        lacks in ((AFFINITY,), (OTHER_RULES,))
+        lacks_only_affinities
         and not (has_other_rules or fix.evicts)
-        and _PROVABLE.issuperset(fix.codes)
-        and gives_same_reasons(recorded, evidence.attempt.message)
-        and _replicas_prove(fix, evidence)
+        and _PROVABLE_EDITS.issuperset(fix.codes)
+        and gives_same_reasons(recorded_message, evidence.attempt.message)
+        and _is_proved_by_replicas(fix, evidence)
     )
 
 
-def _replicas_prove(fix: Candidate, evidence: Evidence) -> bool:
+def _is_proved_by_replicas(fix: Candidate, evidence: Evidence) -> bool:
     """Return whether the ReplicaSet's other pods show that no affinity excludes the fix's nodes.
 
-    One on a node meets all rules there. Two on a node do not repel each other by any of its labels.
+    The replicas all have the same rules. So a node that runs a replica meets those rules. And if
+    two replicas share a node, no label of that node is the topology key of an anti-affinity between
+    the replicas.
     """
     pod = evidence.attempt.pod
     nodes = evidence.cluster.nodes
     owner = pod.pod.metadata.controller
     if owner is None or not workload_kind(owner).holds_one_revision or not fix.nodes:
         return False
-    replicas = [  # a table of a node's pods has their names, but not their owners
-        (name, replica)
-        for name, node in nodes.items()
-        for replica in node.pods
-        if replica.key.rpartition("-")[0] == f"{pod.pod.namespace}/{owner.name}"
-    ]
-    # The table counts what is not printed, such as an overhead.
-    if any(
-        replica.requests.get(r) != pod.requests.get(r) for _, replica in replicas for r in _LISTED
-    ):
-        return False
-    counts = Counter(name for name, _ in replicas)
-    keys = {key for name, count in counts.items() if count > 1 for key in nodes[name].labels}
-    used = (*fix.nodes, *((fix.other_nodes or ()) if fix.waiting_count else ()))
-    return all(counts[name] and keys and keys.issuperset(nodes[name].labels) for name in used)
+
+    owner_key = f"{pod.pod.namespace}/{owner.name}"
+    replicas_per_node: Counter[str] = Counter()
+    for node_name, node in nodes.items():
+        for other in node.pods:
+            # `kubectl describe node` lists the names of the node's pods, but not their owners.
+            if other.key.rpartition("-")[0] != owner_key:
+                continue
+            # That list includes requests that the pod's own text omits, such as an overhead.
+            if any(
+                other.requests.get(name) != pod.requests.get(name) for name in _LISTED_RESOURCES
+            ):
+                return False
+            replicas_per_node[node_name] += 1
+
+    # The label keys by which the replicas are shown not to repel each other.
+    safe_keys: set[str] = set()
+    for node_name, count in replicas_per_node.items():
+        if count > 1:
+            safe_keys.update(nodes[node_name].labels)
+    target_nodes = list(fix.nodes)
+    if fix.waiting_count:  # several pods wait, and may be spread over all nodes that fit
+        target_nodes += fix.other_nodes or ()
+    return all(
+        replicas_per_node[name] and safe_keys and safe_keys.issuperset(nodes[name].labels)
+        for name in target_nodes
+    )
 
 
-def _is_blind(step: Step, snapshot: Snapshot) -> bool:
+def _patches_unknown_field(step: Step, snapshot: Snapshot) -> bool:
     """Return whether a step patches an unknown field, so that it could fail or overwrite it."""
-    item = step.target and find_object(step.target, snapshot)
+    target = step.target and find_object(step.target, snapshot)
+    # The JSON pointer "/spec/affinity" becomes "spec.affinity.", to compare whole field names.
     paths = [f"{operation['path'][1:].replace('/', '.')}." for operation in step.patch]
-    lacks = snapshot.unknown_fields_of(item) if item else ()
-    return any(path.startswith(f"{lack}.") for path in paths for lack in lacks)
+    unknown_paths = snapshot.unknown_fields_of(target) if target else ()
+    return any(path.startswith(f"{field}.") for path in paths for field in unknown_paths)
 
 
-def steps_without_proof(found: Sequence[Candidate], evidence: Evidence) -> Iterator[ManualStep]:
-    """Yield how to get a tested answer, if one is lacking, and the usual steps if all are."""
+def steps_without_proof(fixes: Sequence[Candidate], evidence: Evidence) -> Iterator[ManualStep]:
+    """Yield the advice to save the complete objects, if unknown fields leave the answer in doubt.
+
+    If none of the `fixes` is certain, first yield the untested steps that usually help.
+    """
     pod = evidence.pod
     snapshot = evidence.snapshot
-    certain = [is_certain(each, evidence) for each in found]
-    if not all(certain) or (evidence.situation in LACKS_A_NODE and lacking(pod, snapshot)):
-        if not any(certain):
+    certainties = [is_certain(fix, evidence) for fix in fixes]
+    if not all(certainties) or (evidence.situation in LACKS_A_NODE and lacking(pod, snapshot)):
+        if not any(certainties):
             yield from usual_steps(evidence)
         yield save_step(snapshot, needed_resources(pod, snapshot))

@@ -1,4 +1,9 @@
-"""The edits that only the fixes for a stuck drain make."""
+"""The edits that only the fixes for a stuck drain make.
+
+An edit is one change to the cluster, such as "delete PodDisruptionBudget web". Its `apply_to_*`
+method makes the change for a simulation. `message` words it for programs, with full names, and
+`describe` for people. `describe_with` words several edits of one class in a single clause.
+"""
 
 from collections.abc import Iterator, Sequence
 from typing import ClassVar, Self
@@ -22,7 +27,7 @@ class EvictUnhealthyPods(BudgetEdit):
 
     code: ClassVar[str] = "evict-unhealthy-pods"
     usual_kind: ClassVar[RemedyKind] = RemedyKind.LOOSEN_BUDGET
-    since_minor: ClassVar[int] = 27
+    since_minor: ClassVar[int] = 27  # Kubernetes 1.27 turned the field on by default
     cost: ClassVar[Cost] = Cost.REPAIRED
     needs_diff: ClassVar[bool] = True
 
@@ -44,18 +49,23 @@ class EvictUnhealthyPods(BudgetEdit):
 
 
 class CountBudgetInPods(BudgetEdit):
-    """An edit that sets minAvailable to a number, for which a budget needs no replica counts."""
+    """An edit that sets a budget's minAvailable to a plain number.
+
+    For maxUnavailable or a percentage, Kubernetes needs the replica count of each pod's owner. If
+    an owner has none, the budget fails and allows no eviction. A plain number avoids that.
+    """
 
     code: ClassVar[str] = "set-min-available"
     usual_kind: ClassVar[RemedyKind] = RemedyKind.CORRECT_VALUE
     ends_sync_failure: ClassVar[bool] = True
     pods: int
+    """The new minAvailable."""
 
     @property
     def message(self) -> str:
         return (
-            "use minAvailable: "
-            f"{self.pods} in PodDisruptionBudget {self.budget}, which needs no replica count"
+            f"use minAvailable: {self.pods} in PodDisruptionBudget {self.budget}, "
+            "which needs no replica count"
         )
 
     def apply_to_budget(self, budget: PodDisruptionBudget) -> PodDisruptionBudget:
@@ -85,18 +95,28 @@ class RespectCordon(PodEdit):
         )
 
     def apply_to_pod(self, pod: Pod) -> Pod:
-        kept: list[Toleration] = []
+        tolerations: list[Toleration] = []
         for toleration in pod.spec.tolerations:
             if not tolerates(toleration, UNSCHEDULABLE):
-                kept.append(toleration)
+                tolerations.append(toleration)
             elif not toleration.key:
-                kept += [Toleration(key, "Exists", effect=NO_SCHEDULE) for key in self.needed]
-                kept += [] if toleration.effect else [replace(toleration, effect=NO_EXECUTE)]
-        return pod.with_spec(tolerations=tuple(dict.fromkeys(kept)))
+                # A toleration without a key matches every taint. Spell out the needed ones instead.
+                tolerations += [
+                    Toleration(key, "Exists", effect=NO_SCHEDULE) for key in self.needed
+                ]
+                if (
+                    not toleration.effect
+                ):  # it has covered NoExecute too, which a cordon does not use
+                    tolerations.append(replace(toleration, effect=NO_EXECUTE))
+            # Any other toleration names the cordon's taint, and is dropped.
+        return pod.with_spec(tolerations=tuple(dict.fromkeys(tolerations)))
 
 
 class DeleteBudget(BudgetEdit):
-    """An edit that deletes one of several budgets that cover the same pods."""
+    """An edit that deletes one of several budgets that cover the same pods.
+
+    The Eviction API refuses to evict a pod that has more than one budget.
+    """
 
     code: ClassVar[str] = "delete-budget"
     usual_kind: ClassVar[RemedyKind] = RemedyKind.LOOSEN_BUDGET
@@ -118,11 +138,14 @@ class DeleteBudget(BudgetEdit):
 
 
 class InWorkload(Edit):
-    """An edit of the pods of one workload, of several that may block a drain."""
+    """A pod edit together with the workload to make it in.
+
+    Several workloads may block one drain, so the edit alone would not say which is meant.
+    """
 
     cost: ClassVar[Cost] = Cost.RULE_LOOSENED
     workload: str
-    """Its kind and key, such as "Deployment shop/web"."""
+    """The workload's kind and key, such as "Deployment shop/web"."""
     edit: PodEdit
 
     @property
@@ -145,8 +168,11 @@ class InWorkload(Edit):
         return self.edit.describe(replace(wording, source=self.workload))
 
     def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
-        names = join_few_names(list(dict.fromkeys(each.workload for each in (self, *others))))
-        clauses = {each.edit.describe(replace(wording, source=names)) for each in (self, *others)}
+        """Return one clause for all the workloads; "" if their edits are worded differently."""
+        wrappers = (self, *others)
+        workloads = list(dict.fromkeys(wrapper.workload for wrapper in wrappers))
+        joint_wording = replace(wording, source=join_few_names(workloads))
+        clauses = {wrapper.edit.describe(joint_wording) for wrapper in wrappers}
         return "" if len(clauses) > 1 else clauses.pop()
 
     def drawbacks(self, pod: Pod) -> Iterator[str]:

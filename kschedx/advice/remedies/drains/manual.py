@@ -1,8 +1,12 @@
-"""Advice for drains that a replay cannot test, such as to repair a pod first."""
+"""The advice for a stuck drain that no simulation can test, such as to repair a pod first.
+
+For example, a PodDisruptionBudget allows no eviction because one of its pods keeps crashing.
+kschedx cannot simulate a repair of the app, but it can say which pod to get Ready. `simulated` is
+always the final state of the simulated drain or upgrade, and a `LivePod` is a pod in that
+simulation. Budgets are given as "namespace/name".
+"""
 
 from collections.abc import Iterable, Iterator, Sequence
-from functools import partial
-from itertools import islice
 from typing import Final
 
 from kschedx.advice.candidate import Candidate
@@ -42,201 +46,251 @@ from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.simulate.controllers.disruption import covered_pods
 from kschedx.replay.simulate.live_pod import LivePod
 
-_LETS_GO: Final = "the budget allows the eviction"
+_ALLOWS_EVICTION: Final = "the budget allows the eviction"
 
 
 def with_advice_on_budget(
     simulated: SimulatedMaintenance, fixes: tuple[Candidate, ...]
 ) -> list[Candidate]:
-    """Add advice that gets past a budget as it is."""
+    """Return the fixes, followed by advice on getting past the budget that blocks the drain."""
     # A Pending pod needs no advice if a tested fix gets past it without giving anything up.
     has_fix = any(fix.replayed and fix.cost <= Cost.NODE_ADDED for fix in fixes)
+    steps = []
+    if best_step := next(_steps_to_satisfy_budget(simulated, has_fix=has_fix), None):
+        steps.append(best_step)
     # Nothing shows that an unknown operator ever lifts its budget.
-    guesses = (replace(step, is_guess=True) for step in unknown_owner_steps(simulated))
-    steps = *islice(_first_steps(simulated, has_fix=has_fix), 1), *guesses
+    steps += [replace(step, is_guess=True) for step in unknown_owner_steps(simulated)]
     return [*fixes, *map(Candidate.of_manual_step, steps)]
 
 
-def _first_steps(simulated: SimulatedMaintenance, *, has_fix: bool) -> Iterator[ManualStep]:
+def _steps_to_satisfy_budget(
+    simulated: SimulatedMaintenance, *, has_fix: bool
+) -> Iterator[ManualStep]:
+    """Yield what would make the budgets of the first blocked pod allow its eviction, best first.
+
+    If `has_fix`, a tested fix already deals with Pending pods, so they get no advice.
+    """
+    if not simulated.blocked:
+        return
+    blocked = simulated.blocked[0]
     operators = simulated.operators
     world = simulated.world
-    for blocked in simulated.blocked[:1]:
-        for key in blocked.budgets:
-            obstacle = operators.obstacle(key, blocked.pod)
-            if obstacle and obstacle.advice:
-                command = kubectl("uncordon", blocked.pod.node) if obstacle.uncordons else ""
-                step = ManualStep(obstacle.advice, command=command, result=_LETS_GO)
-                yield step if command else step.with_check(budget_check(key))
-            if mover := operators.mover_pod(key):
-                yield mover_step(simulated, blocked.pod, mover)
-            is_refusing = operators.writer_of(key) or blocked.why is BlockReason.BUDGET
-            if not is_refusing or simulated.never_allows(key, blocked.pod):
-                continue
-            pods = [obstacle.waits_for] if obstacle else covered_pods(world, key)
-            old = [live for live in pods if live and not (live.terminal or simulated.is_new(live))]
-            down = first_down(live for live in old if live.node or not has_fix)
+    for key in blocked.budgets:
+        # An obstacle is the reason why an operator lets its budget keep the pod.
+        obstacle = operators.obstacle(key, blocked.pod)
+        if obstacle and obstacle.advice:
+            command = kubectl("uncordon", blocked.pod.node) if obstacle.uncordons else ""
+            step = ManualStep(obstacle.advice, command=command, result=_ALLOWS_EVICTION)
+            yield step if command else step.with_check(budget_check(key))
+        if mover := operators.mover_pod(key):
+            yield mover_step(simulated, blocked.pod, mover)
+
+        is_refusing = operators.writer_of(key) or blocked.why is BlockReason.BUDGET
+        if not is_refusing or simulated.never_allows(key, blocked.pod):
+            continue  # more Ready pods would not help
+        pods = [obstacle.waits_for] if obstacle else covered_pods(world, key)
+        # A pod that only the simulation has created does not exist, and cannot be repaired.
+        real_pods = [p for p in pods if p and not (p.terminal or simulated.is_new(p))]
+        if first_down(live for live in real_pods if live.node or not has_fix):
+            awaited = _pods_to_get_ready(simulated, key, real_pods, pending_first=not has_fix)
+            yield _repair_step(awaited, world.initial.cluster)
+        elif not obstacle:
             # New pods that fail are assumed to have the fault of the evicted ones.
             failing = world.initial.unready.of(world.store.workload_of(blocked.pod))
-            if down:
-                awaited = _awaited(simulated, key, old, pending_first=not has_fix)
-                yield _repair(awaited, world.initial.cluster)
-            elif failing and not obstacle:
-                yield _repair(failing[:1], world.initial.cluster)
+            if failing:
+                yield _repair_step(failing[:1], world.initial.cluster)
 
 
-def _awaited(
+def _pods_to_get_ready(
     simulated: SimulatedMaintenance, key: str, pods: Iterable[LivePod], *, pending_first: bool
 ) -> list[LivePod]:
-    """Return the fewest of these pods that must get Ready for a budget to allow the evictions."""
+    """Return the fewest of these pods that must get Ready for the budget `key` to allow evictions.
+
+    Pods on the drained node are chosen last. Apart from that, `pending_first` says whether to
+    prefer pods without a node, or pods with one.
+    """
     status = simulated.world.snapshot.all(PodDisruptionBudget)[key].status
-    node = simulated.blocked[0].pod.node
-    up = list[LivePod]()
-    down = list[LivePod]()
+    drained_node = simulated.blocked[0].pod.node
+    up: list[LivePod] = []
+    down: list[LivePod] = []
     for live in pods:
-        (up if is_up(live) else down).append(live)
-    down.sort(key=lambda live: (live.node == node, bool(live.node) is pending_first))
-    missing = max(status.desired_healthy - status.current_healthy, 0)
-    # A pod that is not Ready may leave once the budget is met. A Ready one takes one more.
-    evicts_ready = any(live.node == node for live in (*up, *down[:missing]))
-    return down[: max(missing + evicts_ready, 1)]
+        if is_up(live):
+            up.append(live)
+        else:
+            down.append(live)
+
+    def choice_order(live: LivePod) -> tuple[bool, bool]:
+        is_less_preferred = bool(live.node) if pending_first else not live.node
+        return live.node == drained_node, is_less_preferred
+
+    down.sort(key=choice_order)
+    needed = max(status.desired_healthy - status.current_healthy, 0)
+    # A pod that is not Ready may leave once the budget is met. To evict a Ready pod, the budget
+    # needs one Ready pod to spare.
+    if any(live.node == drained_node for live in (*up, *down[:needed])):
+        needed += 1
+    return down[: max(needed, 1)]
 
 
 def last_check(simulated: SimulatedMaintenance) -> Check:
-    """Return where to look if no fix is known. The pods that the drain evicts do not exist yet."""
-    for blocked in simulated.blocked[:1]:
-        for key in blocked.budgets[:1]:
-            budget = simulated.world.snapshot.all(PodDisruptionBudget)[key]
+    """Return a read-only command that shows more about a stuck drain for which no fix is known."""
+    if simulated.blocked:
+        blocked = simulated.blocked[0]
+        if blocked.budgets:
+            budget = simulated.world.snapshot.all(PodDisruptionBudget)[blocked.budgets[0]]
             return checks.described(budget, "its events, and the owner who can loosen it")
+        # A pod that only the simulation has created does not exist, so no command can show it.
         if not simulated.is_new(blocked.pod):
             return checks.described(blocked.pod.pod, "its controller, and its last events")
     node = simulated.stopped_at or simulated.maintenance.nodes[0]
     return checks.node_pods(node, "the pods that have to leave")
 
 
-def _repair(pods: Sequence[LivePod], cluster: ClusterView) -> ManualStep:
-    """Return the advice for the pods that have kept a budget at zero since before the drain."""
-    live = pods[0]
-    names = noun_and_names("pod", [each.key for each in pods])
-    action = (
-        f"Get {names} {'replaced' if all(each.terminating for each in pods) else 'Ready'} first"
-    )
-    step = ManualStep(action, result=_LETS_GO)
-    if not live.node or live.terminating:
-        return replace(step, confirm=kschedx("why", live.key))
-    fault = fault_of(live.pod, cluster)
-    if fault is None or not fault.container or not _crashes(live.pod):
-        return (
-            _deletion(live) if live.owner and len(pods) == 1 else step.with_check(_events_of(live))
-        )
-    step = replace(step, is_guess=True)  # whatever was simulated comes first
+def _repair_step(pods: Sequence[LivePod], cluster: ClusterView) -> ManualStep:
+    """Return the advice to repair pods that were not Ready even before the drain.
+
+    The first pod decides which command the step has.
+    """
+    first_pod = pods[0]
+    names = noun_and_names("pod", [live.key for live in pods])
+    wanted_state = "replaced" if all(live.terminating for live in pods) else "Ready"
+    action = f"Get {names} {wanted_state} first"
+    step = ManualStep(action, result=_ALLOWS_EVICTION)
+    if not first_pod.node or first_pod.terminating:
+        return replace(step, confirm=kschedx("why", first_pod.key))
+
+    fault = fault_of(first_pod.pod, cluster)
+    if fault is None or not fault.container or not _has_failing_container(first_pod.pod):
+        if first_pod.owner and len(pods) == 1:
+            return _deletion_step(first_pod)
+        return step.with_check(_events_check(first_pod))
+
+    step = replace(step, is_guess=True)  # so that any simulated fix is listed first
     if fault.state == OUT_OF_MEMORY:
         action = f"{action}, with a higher memory limit for {fault.container}"
-        step = replace(step, action=action, diff=memory_diff(live.pod, fault.container))
-    return step.with_check(Check(log_command(live.pod, fault.container), "why it has crashed"))
+        step = replace(step, action=action, diff=memory_diff(first_pod.pod, fault.container))
+    log = log_command(first_pod.pod, fault.container)
+    return step.with_check(Check(log, "why it has crashed"))
 
 
-def _crashes(pod: Pod) -> bool:
+def _has_failing_container(pod: Pod) -> bool:
+    """Return whether a container that is not ready has restarted, or waits to start."""
     statuses = *pod.status.init_container_statuses, *pod.status.container_statuses
-    return any(each.restart_count or each.state.waiting for each in statuses if not each.ready)
+    unready = (status for status in statuses if not status.ready)
+    return any(status.restart_count or status.state.waiting for status in unready)
 
 
-def _events_of(live: LivePod) -> Check:
+def _events_check(live: LivePod) -> Check:
     return checks.described(live.pod, "why it is not Ready")
 
 
-def _deletion(live: LivePod) -> ManualStep:
-    """Return the advice for a pod that runs and is not Ready. A new one often is."""
+def _deletion_step(live: LivePod) -> ManualStep:
+    """Return the advice to delete a pod that runs and is not Ready, as a new pod often is Ready."""
     step = ManualStep(
         f"Delete pod {live.key}, which is not Ready, so that it is replaced",
         command=delete_command([live.key]),
-        result=f"{_LETS_GO}, once the new pod is Ready",
+        result=f"{_ALLOWS_EVICTION}, once the new pod is Ready",
         deleted_pods=(live.key,),
     )
-    return step.with_check(_events_of(live))
+    return step.with_check(_events_check(live))
 
 
 def manual_fixes(simulated: SimulatedMaintenance, run: DrainRun) -> tuple[Candidate, ...]:
     """Return advice on operators' budgets, lost local volumes and a managed service's timeout."""
-    return tuple(map(Candidate.of_manual_step, _steps(simulated, run)))
+    return tuple(map(Candidate.of_manual_step, _last_resort_steps(simulated, run)))
 
 
 def _steps_for_tied_pod(
-    simulated: SimulatedMaintenance, down: LivePod, blocked: LivePod
+    simulated: SimulatedMaintenance, awaited: LivePod, blocked: LivePod
 ) -> Iterator[ManualStep]:
-    """Yield advice for an operator's budget whose awaited pod needs a drained node."""
-    node, claims = tied_node(down, simulated)
+    """Yield advice for an operator's budget that waits for a pod which needs a drained node.
+
+    `awaited` is the replacement of an evicted pod. It stays Pending if a local volume or its
+    nodeSelector ties it to that node, and the budget then keeps the pod `blocked` for ever.
+    """
+    node, claims = tied_node(awaited, simulated)
     replacement = simulated.maintenance.replacement
-    if not node or not simulated.is_new(down):
+    if not node or not simulated.is_new(awaited):
         return
-    owner = simulated.operators.managed_of(down) or simulated.world.store.workload_of(down)
-    pods = kubectl("get", "pods", "-n", down.pod.namespace, "-o", "wide")
+    owner = simulated.operators.managed_of(awaited) or simulated.world.store.workload_of(awaited)
+    list_pods = kubectl("get", "pods", "-n", awaited.pod.namespace, "-o", "wide")
+
     if replacement is not None and replacement.comes_back is NodeReturn.NEW_NAME:
-        tied = partial(ManualStep, confirm=pods, look_for=f"the nodes of the pods of {owner}")
-        yield tied(
+        # The upgrade removes the node for good.
+        look_for = f"the nodes of the pods of {owner}"
+        yield ManualStep(
             "Upgrade the nodes in place, so that they keep their names and disks",
+            confirm=list_pods,
+            look_for=look_for,
             result=f"the pods of {owner} start again on the nodes that they are tied to",
         )
-        yield tied(
+        yield ManualStep(
             f"Add the new nodes first, and move the data of {owner} to them",
             (Row(Label.NOTE, "then remove its pods from the old nodes, one node at a time"),),
+            confirm=list_pods,
+            look_for=look_for,
             result="no pod is tied to an old node",
         )
     elif claims and blocked.node == node:
+        # Both pods are on one node, so the drain of that node waits for itself.
         initial = simulated.world.initial
         operators = simulated.operators
-        here = (initial.store.pods[view.key] for view in initial.cluster.nodes[node].pods)
-        to_delete = tuple(sorted(live.key for live in here if operators.managed_of(live) == owner))
+        on_node = (initial.store.pods[view.key] for view in initial.cluster.nodes[node].pods)
+        to_delete = tuple(sorted(p.key for p in on_node if operators.managed_of(p) == owner))
+        commands = [delete_command(to_delete)]
         # Without the cordon, the pods would come back at once.
-        first = filter(None, [cordon([node], initial.cluster)])
+        if cordon_command := cordon([node], initial.cluster):
+            commands.insert(0, cordon_command)
+        harm = f"bypasses the budget: they are all down until {node} is uncordoned"
         yield ManualStep(
             f"Delete the pods of {owner} on {node} while the drain waits",
-            (
-                Row(
-                    Label.HARM, f"bypasses the budget: they are all down until {node} is uncordoned"
-                ),
-            ),
-            join_commands((*first, delete_command(to_delete))),
+            (Row(Label.HARM, harm),),
+            join_commands(commands),
             result="the drain goes on",
             deleted_pods=to_delete,
             remedy=RemedyKind.DRAIN_FLAG,
         )
         yield ManualStep(
-            f"Delete {noun_and_names('claim', claims)} and pod {down.key} while the drain waits",
+            f"Delete {noun_and_names('claim', claims)} and pod {awaited.key} while the drain waits",
             (
                 Row(Label.HARM, "its data is lost, so other replicas must have it"),
                 Row(Label.NOTE, f"repeat that for any other pod that is tied to {node}"),
             ),
             loses_data=True,
-            confirm=pods,
+            confirm=list_pods,
             look_for=f"Ready pods of {owner} on other nodes",
             result="the pod starts with an empty volume, if another node can provide one",
             remedy=RemedyKind.LOSE_DATA,
         )
 
 
-def _steps(simulated: SimulatedMaintenance, run: DrainRun) -> Iterator[ManualStep]:
-    for blocked in simulated.blocked[:1]:
-        for key in blocked.budgets:
-            managed = simulated.operators.writer_of(key)
-            if managed and managed.rules.advice and simulated.never_allows(key, blocked.pod):
-                reverts = f"{managed.rules.operator} reverts changes to the budget itself"
-                action = f"Change {managed}: {managed.rules.advice}"
-                step = ManualStep(
-                    action,
-                    (Row(Label.NOTE, reverts),),
-                    result=_LETS_GO,
-                    remedy=RemedyKind.LOOSEN_BUDGET,
-                )
-                yield step.with_check(budget_check(key))
-            obstacle = simulated.operators.obstacle(key, blocked.pod)
-            down = (
-                obstacle.waits_for if obstacle else first_down(covered_pods(simulated.world, key))
-            )
-            if managed and down and not down.node and not run.lost_claims:
-                yield from _steps_for_tied_pod(simulated, down, blocked.pod)
-    if run.lost_claims:
-        stored = simulated.maintenance.snapshot.all(PersistentVolumeClaim)
-        volumes = [stored[key].spec.volume_name for key in run.lost_claims[:MAX_NAMES_LISTED]]
+def _operator_budget_steps(simulated: SimulatedMaintenance, run: DrainRun) -> Iterator[ManualStep]:
+    """Yield the advice for those budgets of the first blocked pod that a known operator writes."""
+    if not simulated.blocked:
+        return
+    blocked = simulated.blocked[0]
+    for key in blocked.budgets:
+        managed = simulated.operators.writer_of(key)  # the operator's custom resource, or None
+        if managed and managed.rules.advice and simulated.never_allows(key, blocked.pod):
+            note = f"{managed.rules.operator} reverts changes to the budget itself"
+            yield ManualStep(
+                f"Change {managed}: {managed.rules.advice}",
+                (Row(Label.NOTE, note),),
+                result=_ALLOWS_EVICTION,
+                remedy=RemedyKind.LOOSEN_BUDGET,
+            ).with_check(budget_check(key))
+        obstacle = simulated.operators.obstacle(key, blocked.pod)
+        awaited = obstacle.waits_for if obstacle else first_down(covered_pods(simulated.world, key))
+        if managed and awaited and not awaited.node and not run.lost_claims:
+            yield from _steps_for_tied_pod(simulated, awaited, blocked.pod)
+
+
+def _last_resort_steps(simulated: SimulatedMaintenance, run: DrainRun) -> Iterator[ManualStep]:
+    yield from _operator_budget_steps(simulated, run)
+
+    if run.lost_claims:  # their volumes are on the disks of nodes that the upgrade replaces
+        claims = simulated.maintenance.snapshot.all(PersistentVolumeClaim)
+        volumes = [claims[key].spec.volume_name for key in run.lost_claims[:MAX_NAMES_LISTED]]
         yield ManualStep(
             "Copy the data off each node before it is replaced, unless other replicas have it",
             (Row(Label.NOTE, "then delete the claim and its pod"),),
@@ -245,13 +299,14 @@ def _steps(simulated: SimulatedMaintenance, run: DrainRun) -> Iterator[ManualSte
             result="the pod starts on a new node, with an empty volume",
             remedy=RemedyKind.LOSE_DATA,
         )
-    slow = [node.node for node in simulated.drained if node.out_of_time]
-    if simulated.maintenance.replacement and slow:
-        options = replace(simulated.maintenance.options, timeout_seconds=0)
+
+    timed_out_nodes = [drained.node for drained in simulated.drained if drained.out_of_time]
+    if simulated.maintenance.replacement and timed_out_nodes:
+        options = replace(simulated.maintenance.options, timeout_seconds=0)  # 0 means no limit
         yield ManualStep(
             "Drain such nodes with kubectl before the upgrade, which waits for their pods",
             (Row(Label.NOTE, "or raise the drain timeout of the node pool"), *option_harm(options)),
-            drain_command(slow[:1], options),
+            drain_command(timed_out_nodes[:1], options),
             result="the pods have time to stop",
             remedy=RemedyKind.DRAIN_FLAG,
         )

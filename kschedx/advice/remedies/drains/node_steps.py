@@ -1,4 +1,8 @@
-"""The commands that drain nodes, also one after the other."""
+"""The `kubectl drain` commands that are printed with the fixes for a stuck drain.
+
+For example, the fix "drain the nodes one at a time" gets a drain and an uncordon command for each
+node. A `Step` is one instruction of a fix, with its command.
+"""
 
 from collections.abc import Iterator, Sequence
 from typing import Final
@@ -14,7 +18,7 @@ from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.printed_commands import kubectl
 
 _MAX_SPELLED_OUT: Final = 3
-"""With more nodes, the commands are those for the first node."""
+"""With more nodes than this, commands are printed only for the first node."""
 
 
 def drain_command(nodes: Sequence[str], options: DrainOptions) -> str:
@@ -23,41 +27,60 @@ def drain_command(nodes: Sequence[str], options: DrainOptions) -> str:
 
 
 def option_harm(options: DrainOptions) -> Iterator[Row]:
-    """Yield what a drain destroys with options that an upgrade implies, and no user has typed."""
-    lost = {
-        "pods without a controller": options.force,
-        "emptyDir data": options.delete_emptydir_data,
-    }
-    if names := [name for name, is_lost in lost.items() if is_lost]:
-        yield Row(Label.HARM, f"deletes {' and '.join(names)}, as the upgrade does")
+    """Yield a warning on what a drain with an upgrade's options deletes, if anything.
+
+    An upgrade implies options such as --force, which the user has never typed.
+    """
+    losses = []
+    if options.force:
+        losses.append("pods without a controller")
+    if options.delete_emptydir_data:
+        losses.append("emptyDir data")
+    if losses:
+        yield Row(Label.HARM, f"deletes {' and '.join(losses)}, as the upgrade does")
 
 
 def with_node_steps(fix: Fix, stuck: SimulatedMaintenance) -> Fix:
-    """Give a fix that takes the nodes one by one its commands, unless a service takes them."""
+    """Return the fix with the drain commands that the user should get.
+
+    A fix that takes the nodes one by one gets commands for each node. Another fix has a drain
+    command only if adding options to that command is all that it does. `stuck` is the drain or
+    upgrade without the fix.
+    """
     plan = stuck.maintenance
-    edit = next((e for e in fix.edits if isinstance(e, OneNodeAtATime | OrderNodes)), None)
-    if edit is None and (fix.edits[1:] or plan.replacement):
-        return _without_drain(fix)
-    if (
-        edit is None
-        or replace(plan.replacement or NodeReplacement(), allocatable=()) != NodeReplacement()
-    ):
+    order_edit = next((e for e in fix.edits if isinstance(e, OneNodeAtATime | OrderNodes)), None)
+    if order_edit is None:
+        return _without_drain(fix) if len(fix.edits) > 1 or plan.replacement else fix
+    # The default strategy drains and uncordons each node in turn, as a user can do by hand. Any
+    # other is that of a service, which runs the drains itself.
+    strategy = replace(plan.replacement or NodeReplacement(), allocatable=())
+    if strategy != NodeReplacement():
         return fix
-    nodes = edit.nodes if isinstance(edit, OrderNodes) else plan.nodes
-    added = (e for e in fix.edits if isinstance(e, AddDrainOptions))
-    flags = next(({*e.every, *e.added} for e in added), plan.options.flags)
-    shown = nodes[:1] if nodes[_MAX_SPELLED_OUT:] else nodes
-    steps = [step for step in fix.steps if step.code not in (edit.code, AddDrainOptions.code)]
-    for name in shown:
-        drain = kubectl("drain", name, *sorted(flags))
-        done = f"until your work on {name} is done"
-        steps.append(Step(edit.code, f"drain {name}", command=drain, wait=done))
-        steps.append(Step(edit.code, f"uncordon {name}", command=kubectl("uncordon", name)))
-    if rest := nodes[len(shown) :]:
-        fix = fix.with_rows(Row(Label.NOTE, f"repeat the commands for {join_few_names(rest)}"))
+
+    nodes = order_edit.nodes if isinstance(order_edit, OrderNodes) else plan.nodes
+    options_edit = next((e for e in fix.edits if isinstance(e, AddDrainOptions)), None)
+    if options_edit is None:
+        flags = sorted(plan.options.flags)
+    else:
+        flags = sorted({*options_edit.every, *options_edit.added})
+
+    code = order_edit.code
+    steps = [step for step in fix.steps if step.code not in (code, AddDrainOptions.code)]
+    shown_nodes = nodes[:1] if len(nodes) > _MAX_SPELLED_OUT else nodes
+    for name in shown_nodes:
+        drain = kubectl("drain", name, *flags)
+        until_done = f"until your work on {name} is done"
+        steps.append(Step(code, f"drain {name}", command=drain, wait=until_done))
+        steps.append(Step(code, f"uncordon {name}", command=kubectl("uncordon", name)))
+    if other_nodes := nodes[len(shown_nodes) :]:
+        note = f"repeat the commands for {join_few_names(other_nodes)}"
+        fix = fix.with_rows(Row(Label.NOTE, note))
     return replace(fix, steps=tuple(steps))
 
 
 def _without_drain(fix: Fix) -> Fix:
-    """Leave the drain to the user, so that a fix only prepares it. The action names its options."""
+    """Return the fix without its drain command, so that its commands only prepare the drain.
+
+    The text of the fix still names the options that the drain needs.
+    """
     return replace(fix, steps=tuple(s for s in fix.steps if s.code != AddDrainOptions.code))

@@ -1,4 +1,10 @@
-"""Advice for a budget that only its operator can lift, if no simulation shows whether it does."""
+"""The advice for a drain that is blocked by a PodDisruptionBudget which an operator controls.
+
+Some operators, such as Longhorn, keep a budget that allows no eviction, and lift it only once they
+have made a pod safe to move. If kschedx does not simulate the operator, it cannot tell whether that
+happens, and advises how to trigger it or where to look. `simulated` is the final state of the
+simulated drain, and a budget's `key` is its "namespace/name".
+"""
 
 from collections.abc import Iterator
 
@@ -24,11 +30,14 @@ def budget_check(key: str) -> Check:
 
 
 def mover_step(simulated: SimulatedMaintenance, blocked: LivePod, mover: LivePod) -> ManualStep:
-    """Return the advice if a component has pods moved once their eviction has been tried."""
-    plan = simulated.maintenance
+    """Return the advice if a component has the operator move a pod whose eviction is refused.
+
+    `mover` is a pod of that component, such as Strimzi's Drain Cleaner.
+    """
     log = log_command(mover.pod)
     look_for = f"what it has done about {blocked.pod.name}"
-    if _cordon_of(blocked, simulated) and plan.replacement is None:
+    is_uncordoned = bool(_cordon_command(blocked, simulated))  # so no real drain has begun yet
+    if is_uncordoned and simulated.maintenance.replacement is None:
         action = "Run the drain: its first attempt to evict the pod tells the operator to move it"
         return ManualStep(
             action,
@@ -43,68 +52,89 @@ def mover_step(simulated: SimulatedMaintenance, blocked: LivePod, mover: LivePod
 
 def unknown_owner_steps(simulated: SimulatedMaintenance) -> Iterator[ManualStep]:
     """Yield the advice for the first blocking budget whose operator is not simulated."""
-    for blocked in simulated.blocked[:1]:
-        owners = ((key, simulated.operators.unknown_owner(key)) for key in blocked.budgets)
-        for key, owner in [(key, owner) for key, owner in owners if owner][:1]:
-            known = UNSIMULATED.get(owner.group, UnsimulatedOperator())
-            if known.instances and _is_alone(blocked.pod, owner, simulated):
-                yield from _for_lone_primary(key, owner, known)
-            else:
-                yield _first_look(key, owner, known, blocked.pod, simulated)
+    if not simulated.blocked:
+        return
+    blocked = simulated.blocked[0]
+    for key in blocked.budgets:
+        owner = simulated.operators.unknown_owner(key)  # the custom resource that owns the budget
+        if not owner:
+            continue
+        operator = UNSIMULATED.get(owner.group, UnsimulatedOperator())
+        if operator.instances and _has_single_pod(blocked.pod, owner, simulated):
+            yield from _single_instance_steps(key, owner, operator)
+        else:
+            yield _cordon_or_inspect_step(key, owner, operator, blocked.pod, simulated)
+        return
 
 
-def _cordon_of(live: LivePod, simulated: SimulatedMaintenance) -> str:
-    """Return the command that cordons the pod's node; empty if a drain has done that already."""
+def _cordon_command(live: LivePod, simulated: SimulatedMaintenance) -> str:
+    """Return the command that cordons the pod's node; "" if the real node needs no cordon.
+
+    That is so if it is cordoned already, or exists only in the simulation.
+    """
     cluster = simulated.world.initial.cluster
     return cordon([live.node] if live.node in cluster.nodes else [], cluster)
 
 
-def _is_alone(live: LivePod, owner: Operated, simulated: SimulatedMaintenance) -> bool:
+def _has_single_pod(live: LivePod, owner: Operated, simulated: SimulatedMaintenance) -> bool:
+    """Return whether the custom resource `owner` has just one active pod before the drain."""
     initial = simulated.world.initial
-    near = initial.store.pods.in_namespace(live.pod.namespace)
-    return sum(p.active and operator_of_pod(p.pod, initial.snapshot) == owner for p in near) == 1
+    pods = initial.store.pods.in_namespace(live.pod.namespace)
+    return sum(p.active and operator_of_pod(p.pod, initial.snapshot) == owner for p in pods) == 1
 
 
-def _for_lone_primary(key: str, owner: Operated, known: UnsimulatedOperator) -> list[ManualStep]:
+def _single_instance_steps(
+    key: str, owner: Operated, operator: UnsimulatedOperator
+) -> list[ManualStep]:
+    """Return the two ways to move a database that has no replica to switch over to.
+
+    `operator.instances` and `operator.switch` name the fields of the custom resource that set the
+    number of instances, and that turn the budgets off.
+    """
     name = f"{owner.kind} {key.partition('/')[0]}/{owner.name}"
-    copies = Row(Label.NOTE, "the new instance must copy the data first, which takes extra time")
+    copy_note = Row(Label.NOTE, "the new instance must copy the data first, which takes extra time")
     downtime = Row(Label.HARM, f"{owner} has no Ready pod until it has started on another node")
     return [
         ManualStep(
-            f"Set {known.instances}: 2 in {name}",
-            (copies,),
-            diff=field_diff(name, known.instances, 1, 2),
+            f"Set {operator.instances}: 2 in {name}",
+            (copy_note,),
+            diff=field_diff(name, operator.instances, 1, 2),
             result="the operator switches over to the new instance, and the pod can go",
             remedy=RemedyKind.STEP_ASIDE,
         ),
         ManualStep(
-            f"Set {known.switch}: false in {name}",
+            f"Set {operator.switch}: false in {name}",
             (downtime,),
-            diff=field_diff(name, known.switch, None, after=False),
+            diff=field_diff(name, operator.switch, None, after=False),
             result="the operator removes the budget",
             remedy=RemedyKind.LOOSEN_BUDGET,
         ),
     ]
 
 
-def _first_look(
+def _cordon_or_inspect_step(
     key: str,
     owner: Operated,
-    known: UnsimulatedOperator,
-    live: LivePod,
+    operator: UnsimulatedOperator,
+    blocked: LivePod,
     simulated: SimulatedMaintenance,
 ) -> ManualStep:
-    """Return a cordon, which harms no pod. If that has not helped, return where to look."""
-    if command := _cordon_of(live, simulated):
+    """Return the advice to cordon the pod's node, which harms no pod and may prompt the operator.
+
+    If the node is cordoned already, that has not helped, so return where to look instead.
+    """
+    if command := _cordon_command(blocked, simulated):
         return ManualStep(
-            f"Cordon {live.node}, and see whether the operator reacts within a few minutes",
+            f"Cordon {blocked.node}, and see whether the operator reacts within a few minutes",
             command=command,
             result="the operator may move the pod or lift its budget",
             remedy=RemedyKind.STEP_ASIDE,
         ).with_check(budget_check(key))
-    namespace = "-n", key.partition("/")[0]
+    in_namespace = "-n", key.partition("/")[0]
     action = f"Find out why {owner} keeps its budget despite the cordon"
-    if known.resources:
-        return no_fix_step(action, checks.get(known.resources, *namespace, look_for=known.look_for))
-    command = kubectl("describe", f"{owner.kind.lower()}.{owner.group}", owner.name, *namespace)
+    if operator.resources:
+        return no_fix_step(
+            action, checks.get(operator.resources, *in_namespace, look_for=operator.look_for)
+        )
+    command = kubectl("describe", f"{owner.kind.lower()}.{owner.group}", owner.name, *in_namespace)
     return reading_step(action, command, look_for="conditions and events about the pod or its node")

@@ -1,4 +1,10 @@
-"""Proposes the edits that let a stuck drain or node upgrade finish."""
+"""Searches for the sets of edits that let a stuck drain or node upgrade finish.
+
+One edit is often not enough: with --ignore-daemonsets, say, the drain only gets as far as a
+PodDisruptionBudget. So the search adds an edit for the pod that blocks the drain, simulates the
+drain again, and repeats that until no pod blocks it. The single remedies are in `ways.py`. A
+`Trial` is a set of edits to simulate, and the `Goal` holds the stuck drain and the fixes so far.
+"""
 
 from collections.abc import Iterator, Sequence
 from itertools import islice
@@ -10,8 +16,6 @@ from kschedx.advice.edits.edit import Edits
 from kschedx.advice.remedies.drains.manual import manual_fixes, with_advice_on_budget
 from kschedx.advice.remedies.drains.room import with_node_edits
 from kschedx.advice.remedies.drains.ways import (
-    PREFERRED_REMEDIES,
-    REMEDIES,
     DrainRemedy,
     DrainTrial,
     Remedies,
@@ -30,43 +34,78 @@ from kschedx.changes.verdicts.risk import RiskCode
 _MAX_DEPTH: Final = 5
 """Maximum number of remedies, such as adding a node, that one fix combines."""
 
+REMEDIES: Final[tuple[DrainRemedy, ...]] = (
+    Remedies.wait_differently,
+    Remedies.respect_cordon,
+    Remedies.narrow_budget,
+    Remedies.add_instance,
+    Remedies.one_at_a_time,
+    Remedies.restart,
+    Remedies.evict_unhealthy,
+    Remedies.honor_taints,
+    Remedies.scale_up,
+    Remedies.reorder_nodes,
+    Remedies.relax_rule,
+    Remedies.move_pods,
+    Remedies.add_node,
+    Remedies.delete_extra_budget,
+    Remedies.count_in_pods,
+    Remedies.allow_one_eviction,
+    Remedies.loosen_in_resource,
+)
+"""The remedies for a blocked pod, in the order in which they are tried."""
+
+PREFERRED_REMEDIES: Final[tuple[DrainRemedy, ...]] = (
+    Remedies.respect_cordon,
+    Remedies.narrow_budget,
+    Remedies.one_at_a_time,
+    Remedies.reorder_nodes,
+    Remedies.add_node,
+    Remedies.count_in_pods,
+)
+"""The remedies whose fixes can rank highest, with a kind before `RemedyKind.STEP_ASIDE`."""
+
 
 def for_stuck_drain(goal: Goal) -> Iterator[Trial]:
-    """Yield a fix for each remedy, and --disable-eviction as the last resort."""
+    """Yield a fix for each remedy that works, and --disable-eviction as the last resort."""
     blockers = goal.blockers
     if blockers is None or not _is_stuck(blockers.stuck):
         return
     stuck = blockers.stuck
-    blocking = tuple(blockers.pods.values())
-    chains = _Chains(goal, stuck, blocking, REMEDIES)
-    if goal.wanted == 1 and (best := chains.unbeatable()):
+    blocked_by_budgets = tuple(blockers.pods.values())
+    builder = _FixBuilder(goal, stuck, blocked_by_budgets, REMEDIES)
+    # If only one fix is shown, the search can stop at a fix that no other could outrank.
+    if goal.wanted == 1 and (best := builder.unbeatable_candidates()):
         yield from best
         return
-    yield from chains.candidates()
+    yield from builder.candidates()
+
     plan = stuck.maintenance
-    drained = plan.nodes if plan.replacement is None else (stuck.stopped_at,)
-    has_other_node = not plan.cluster.nodes.keys() <= set(drained)
+    # An upgrade with a time limit is run by a managed service, to which the user passes no flags.
     is_managed = plan.replacement is not None and plan.options.timeout_seconds
-    if (
-        blocking
-        and not is_managed
-        and not (has_other_node and advice_for_drain(goal, goal.working))
-    ):
-        yield from islice(
-            _Chains(goal, stuck, blocking, (Remedies.bypass_budgets,)).candidates(), 1
-        )
+    if not blocked_by_budgets or is_managed:
+        return
+    drained_nodes = plan.nodes if plan.replacement is None else (stuck.stopped_at,)
+    has_other_node = not plan.cluster.nodes.keys() <= set(drained_nodes)
+    # Bypass the budgets only if the pods have nowhere to go, or if there is no other advice.
+    if not has_other_node or not advice_for_drain(goal, goal.working):
+        bypass = _FixBuilder(goal, stuck, blocked_by_budgets, (Remedies.bypass_budgets,))
+        yield from islice(bypass.candidates(), 1)
 
 
-def advice_for_drain(goal: Goal, found: Sequence[Candidate]) -> Sequence[Candidate]:
-    """Return the fixes that were `found`, with the advice that cannot be simulated."""
+def advice_for_drain(goal: Goal, fixes: Sequence[Candidate]) -> Sequence[Candidate]:
+    """Return the tested `fixes`, together with the advice that cannot be simulated."""
     if goal.drain is None or (blockers := goal.drain.blockers) is None:
-        return found
-    first = blockers.with_options if blockers.has_budget_behind_options else blockers.stuck
-    is_last_resort = all(
-        fix.remedy_kind is RemedyKind.DRAIN_FLAG and any(e.ask for e in fix.edits) for fix in found
+        return fixes
+    # If kubectl lacks an option, a budget shows only in the drain that has the option.
+    at_budget = blockers.with_options if blockers.has_budget_behind_options else blockers.stuck
+    # This also holds if there is no fix at all. An edit's `ask` names who must agree to it.
+    has_only_risky_flags = all(
+        fix.remedy_kind is RemedyKind.DRAIN_FLAG and any(edit.ask for edit in fix.edits)
+        for fix in fixes
     )
-    manual = manual_fixes(blockers.stuck, goal.drain.run) if is_last_resort else ()
-    return with_advice_on_budget(first, (*manual, *found))
+    last_resorts = manual_fixes(blockers.stuck, goal.drain.run) if has_only_risky_flags else ()
+    return with_advice_on_budget(at_budget, (*last_resorts, *fixes))
 
 
 def _is_stuck(simulated: SimulatedMaintenance) -> bool:
@@ -74,57 +113,61 @@ def _is_stuck(simulated: SimulatedMaintenance) -> bool:
     return bool(simulated.stopped_at) and simulated.world.settled
 
 
-class _Chains(Record):
-    """Builds one sequence of edits for each remedy.
+class _FixBuilder(Record):
+    """Builds one fix for each remedy, by adding edits until the drain finishes.
 
-    Whenever a pod blocks the drain, a sequence tries its own remedy first. If that does not apply,
-    it uses the first other remedy that does.
+    Whenever a pod blocks the drain, a fix tries its own ("preferred") remedy first. If that does
+    not apply, it uses the first other remedy that does.
     """
 
     goal: Goal
     stuck: SimulatedMaintenance
+    """The simulated drain without any edit."""
     blocking: Sequence[UnevictedPod]
     """A pod for each budget that stops the drain, so that one fix can deal with all."""
     remedies: Sequence[DrainRemedy]
-    rooms: dict[object, list[Edits]] = field(default_factory=dict)
+    room_cache: dict[object, list[Edits]] = field(default_factory=dict)
+    """The results of the searches for new nodes or moves, which all trials share."""
 
     def candidates(self) -> Iterator[Trial]:
+        """Yield the trials with which the drain finishes, then shorter versions of the fixes."""
         empty = DrainTrial((), plan=self.stuck.maintenance, preferred=self.remedies[0])
         for remedy in self.remedies:
-            yield from self._completed(replace(empty, preferred=remedy))
-        # If a fix also works without one of its edits, the search drops the longer one.
-        for fix in self.goal.working:  # the list grows meanwhile
-            every = frozenset(map(edit_identity, fix.edits))
-            if 1 < len(every) <= _MAX_DEPTH:
-                for edit in sorted(every, key=repr):
-                    yield from self._completed(replace(empty, only=every - {edit}))
+            yield from self._complete(replace(empty, preferred=remedy))
+        # Try each fix without one of its edits. If that works, the caller drops the longer fix.
+        for fix in self.goal.working:  # the caller appends to this list during the loop
+            identities = frozenset(map(edit_identity, fix.edits))
+            if 1 < len(identities) <= _MAX_DEPTH:
+                for omitted in sorted(identities, key=repr):
+                    yield from self._complete(replace(empty, only=identities - {omitted}))
 
-    def unbeatable(self) -> list[Trial]:
-        """Return the fixes that come before any which the other remedies could give."""
+    def unbeatable_candidates(self) -> list[Trial]:
+        """Return the harmless fixes that outrank any fix which the other remedies could give."""
         goal = self.goal
-        candidates = replace(self, remedies=PREFERRED_REMEDIES).candidates()
-
-        def is_flawless(candidate: Trial) -> bool:
+        flawless = []
+        for candidate in replace(self, remedies=PREFERRED_REMEDIES).candidates():
+            if goal.kind_of(candidate) >= RemedyKind.STEP_ASIDE:
+                continue
             fix = goal.tested(candidate)
             is_harmless = fix.complete and not (fix.harm or any(fix.losses()))
-            return is_harmless and goal.simulate(candidate).holds_in_all_orders
+            if is_harmless and goal.simulate(candidate).holds_in_all_orders:
+                flawless.append(candidate)
+        return flawless
 
-        preferred = (each for each in candidates if goal.kind_of(each) < RemedyKind.STEP_ASIDE)
-        return list(filter(is_flawless, preferred))
-
-    def _completed(self, trial: DrainTrial) -> Iterator[Trial]:
-        """Add edits until no pod blocks the drain."""
+    def _complete(self, trial: DrainTrial) -> Iterator[Trial]:
+        """Add edits until no pod blocks the drain, and yield the result; nothing if that fails."""
         simulated = self.stuck
-        # What the budgets need only shows once kubectl has its flags.
-        is_refused = simulated.blocked[0].why in NEEDED_OPTION
+        # What the budgets need only shows once kubectl has its flags, which takes one round.
+        lacks_flag = simulated.blocked[0].why in NEEDED_OPTION
+        depth_of_budgets = 1 if lacks_flag else 0
         for depth in range(_MAX_DEPTH):
-            others = (
-                *(simulated.blocked if depth else ()),
-                *(self.blocking if depth == is_refused else ()),
-            )
-            if (longer := self._extend_for_all(trial, simulated, others)) is None:
+            other_pods = list(simulated.blocked) if depth > 0 else []
+            if depth == depth_of_budgets:
+                other_pods += self.blocking
+            extended = self._extend_for_all(trial, simulated, other_pods)
+            if extended is None:
                 return
-            trial = longer
+            trial = extended
             candidate, simulated = self._simulate(trial)
             if not _is_stuck(simulated):
                 # Without its preferred remedy, a trial only repeats what the first one has tried.
@@ -135,65 +178,71 @@ class _Chains(Record):
     def _with_another_node(
         self, trial: DrainTrial, simulated: SimulatedMaintenance
     ) -> Trial | None:
-        """Add a node, if the pods of a later edit take the room that was for the evicted ones."""
-        edit = trial.edits[0]
-        if not (isinstance(edit, AddNode) and trial.edits[1:] and simulated.left_pending):
+        """Return the trial with one more new node, if it leaves pods Pending and that cures it.
+
+        The pods of a later edit, such as an extra replica, can take the room that the trial's first
+        edit has added for the evicted pods. Return None if that is not the case.
+        """
+        first_edit = trial.edits[0]
+        if not (
+            isinstance(first_edit, AddNode) and len(trial.edits) > 1 and simulated.left_pending
+        ):
             return None
-        more = edit.for_more(1)
-        step = more.linked_step(self.stuck.blocked[0].pod.pod, self.stuck.maintenance.cluster)
-        edits = (more, *trial.edits[1:])
+        add_more = first_edit.for_more(1)
+        step = add_more.linked_step(self.stuck.blocked[0].pod.pod, self.stuck.maintenance.cluster)
+        edits = (add_more, *trial.edits[1:])
         steps = (step, *trial.steps[1:])
-        plan = with_node_edits(trial.plan, (more,))
+        plan = with_node_edits(trial.plan, (add_more,))
         candidate, after = self._simulate(replace(trial, edits=edits, steps=steps, plan=plan))
         return None if _is_stuck(after) or after.left_pending else candidate
 
     def _simulate(self, trial: DrainTrial) -> tuple[Trial, SimulatedMaintenance]:
-        """Simulate a trial. A grace period beyond a service's time limit is no fault of it."""
+        """Return the trial in the form that the search takes, and its simulated drain."""
         candidate = Trial(trial.edits, scenario=trial.plan, steps=trial.steps)
         simulated = cast("SimulatedMaintenance", self.goal.simulate(candidate).part)
-        if (
-            trial.plan.replacement
-            and not with_quick_stops(self.stuck)
-            and (quick := with_quick_stops(simulated))
-        ):
+        # With the edits, an upgrade may get further, and then exceed the service's time limit
+        # because of long grace periods. That is no fault of the edits, so let pods stop at once.
+        is_upgrade_within_time = trial.plan.replacement and not with_quick_stops(self.stuck)
+        if is_upgrade_within_time and (quick_plan := with_quick_stops(simulated)):
+            # The goal caches its simulations by their edits, which stay the same.
             del self.goal.tried[trial.edits, self.goal.owner, False]
-            return self._simulate(replace(trial, plan=quick))
+            return self._simulate(replace(trial, plan=quick_plan))
         return candidate, simulated
 
     def _extend_for_all(
         self, trial: DrainTrial, simulated: SimulatedMaintenance, others: Sequence[UnevictedPod]
     ) -> DrainTrial | None:
-        """Add an edit for the first blocked pod, and for each of the `others` that never leave.
+        """Add an edit for the first blocked pod, and for each of the `others` that never leaves.
 
         Pods whose budgets only wait for room may profit from the same edit, so they get none yet.
+        Return None if no remedy applies to the first pod.
         """
         first = simulated.blocked[0]
         extended = self._extend(trial, simulated, first)
-        done = {first.budgets}
+        if extended is None:
+            return None
+        handled_budgets = {first.budgets}
         for other in others:
-            if (
-                extended is not None
-                and other.budgets not in done
-                and never_leaves(simulated, other)
-            ):
-                done.add(other.budgets)
+            if other.budgets not in handled_budgets and never_leaves(simulated, other):
+                handled_budgets.add(other.budgets)
                 extended = self._extend(extended, simulated, other) or extended
         return extended
 
     def _extend(
-        self, trial: DrainTrial, simulated: SimulatedMaintenance, first: UnevictedPod
+        self, trial: DrainTrial, simulated: SimulatedMaintenance, blocked: UnevictedPod
     ) -> DrainTrial | None:
-        """Add an edit to the candidate fix `trial`, so that the blocked pod `first` can leave.
+        """Return the trial with an edit that should let the pod `blocked` leave its node.
 
-        Returns the extended copy, or None if no remedy applies to that pod.
+        Return None if no remedy applies to that pod.
         """
-        remedies = Remedies(self.stuck, trial, simulated, first, self.rooms)
-        others = (other for other in self.remedies if other != Remedies.reorder_nodes)
-        for remedy in dict.fromkeys((Remedies.add_needed_options, trial.preferred, *others)):
-            allowed = (candidate for candidate in remedy(remedies) if candidate.is_allowed)
+        for_pod = Remedies(self.stuck, trial, simulated, blocked, self.room_cache)
+        # The nodes are reordered only in the fix that prefers this remedy.
+        fallbacks = (remedy for remedy in self.remedies if remedy != Remedies.reorder_nodes)
+        for remedy in dict.fromkeys((Remedies.add_needed_options, trial.preferred, *fallbacks)):
+            allowed = (candidate for candidate in remedy(for_pod) if candidate.is_allowed)
             if extended := next(allowed, None):
-                used = trial.used_preferred or remedy == trial.preferred
-                return replace(extended, used_preferred=used)
+                used_preferred = trial.used_preferred or remedy == trial.preferred
+                return replace(extended, used_preferred=used_preferred)
         return None
 
 

@@ -1,4 +1,10 @@
-"""The room and the looser rules with which the pods that a budget awaits get nodes."""
+"""Finds room for the Pending pods that keep a drain from finishing.
+
+A PodDisruptionBudget allows the next eviction only once enough of its pods are Ready. If the
+replacement of an evicted pod fits no node, the drain is stuck. These functions search for new
+nodes, moves of other pods, or looser placement rules with which such a pod gets a node. A pod is
+"awaited" if it was Pending even before the drain, and a blocking budget waits for it.
+"""
 
 from collections.abc import Callable, Iterator
 from functools import cache, partial
@@ -23,56 +29,68 @@ from kschedx.replay.simulate.world import World
 
 _MAX_NEW_NODES: Final = 200
 Wanted = Callable[[SimulatedMaintenance], list[LivePod]]
-"""Returns the pods of a simulation that are still Pending, and should not be."""
+"""A function that selects the Pending pods of a simulated drain which should get a node."""
 
 
-def looser_rules(world: World, live: LivePod, item: Rollable) -> Iterator[Edits]:
-    """Yield the changes of a workload's placement rules with which its Pending pod gets a node."""
+def looser_rules(world: World, live: LivePod, workload: Rollable) -> Iterator[Edits]:
+    """Yield the changes of a workload's placement rules with which its Pending pod gets a node.
 
-    def allows(edits: Edits) -> bool:
+    `live` is that pod, and `world` is the cluster at the end of the simulated drain.
+    """
+
+    def only_relaxes_rules(edits: Edits) -> bool:
+        # `HonorTaints` is left out, because drains have a remedy of their own for it.
         is_rule = kind_of(edits) is RemedyKind.RELAX_RULE and HonorTaints not in map(type, edits)
         return is_rule and all(isinstance(edit, PodEdit) for edit in edits)
 
     evidence = evidence_of(world, live)
     if operator_of_pod(live.pod, world.snapshot) or not is_fixable(evidence.attempt):
         return
-    problem = evidence.attempt, evidence.cluster, world.scheduler
-    found = solve_pod(*problem, Hints(allows=allows), Review())
-    yield from (each.edits for each in found if not each.harm)
-    if any(isinstance(group.cause, PodToBeApartFrom) for group in evidence.left):
-        yield from reversed([*with_preferred_anti_affinity(item)])
+    hints = Hints(allows=only_relaxes_rules)
+    fixes = solve_pod(evidence.attempt, evidence.cluster, world.scheduler, hints, Review())
+    yield from (fix.edits for fix in fixes if not fix.harm)
+    is_kept_apart = any(isinstance(group.cause, PodToBeApartFrom) for group in evidence.left)
+    if is_kept_apart:  # by its own anti-affinity
+        yield from reversed(list(with_preferred_anti_affinity(workload)))
 
 
 def room_for_drain(
     simulated: SimulatedMaintenance, plan: Maintenance
 ) -> Callable[[Wanted], MoreRoom]:
-    """Return the search for the nodes or moves with which no wanted pod stays Pending.
+    """Return a function that sets up the search for new nodes or moves for a stuck drain.
 
-    Other pods that were Pending already are scheduled first, so they need room too. The searches
-    for different pods share their simulations.
+    Its argument selects the pods that must not stay Pending. The searches for different pods share
+    their simulations. `simulated` is the result of `plan` without any added room.
     """
     cluster = plan.cluster
-    plane = plan.control_plane
-    pods = sum(len(cluster.nodes[name].pods) for name in plan.nodes) + len(cluster.waiting)
+    control_plane = plan.control_plane
+    # One new node for each pod is always enough. Pods that were Pending already count too, as they
+    # are scheduled first.
+    pod_count = sum(len(cluster.nodes[name].pods) for name in plan.nodes) + len(cluster.waiting)
 
     @cache
     def run_with(edits: Edits) -> SimulatedMaintenance:
-        choices = simulated.choices.repeat()
+        choices = simulated.choices.repeat()  # the same order of events
         return with_node_edits(plan, edits).simulate(choices) if edits else simulated
 
     def simulate(wanted: Wanted, edits: Edits) -> Ending:
         after = run_with(edits)
         pending = [live for live in wanted(after) if live.key not in after.world.not_checked]
-        return Ending(not pending, lambda: evidence_of(after.world, pending[0]))
+        return Ending(is_solved=not pending, pending=lambda: evidence_of(after.world, pending[0]))
 
     def room_for(wanted: Wanted) -> MoreRoom:
-        closed = plan.nodes
+        stay_cordoned = plan.nodes
         if plan.replacement and not all(map(simulated.is_new, wanted(simulated))):
-            closed = (simulated.stopped_at,)  # a node whose turn comes later can be used until then
-        most = min(pods, _MAX_NEW_NODES)
-        ending = cache(partial(simulate, wanted))
+            # A pod that is Pending already can use a node whose turn in the upgrade comes later.
+            stay_cordoned = (simulated.stopped_at,)
         return MoreRoom(
-            cluster, plane.scheduler, ending, most, plan.nodes, closed, plane.autoscaling
+            cluster,
+            control_plane.scheduler,
+            simulate=cache(partial(simulate, wanted)),
+            max_nodes=min(pod_count, _MAX_NEW_NODES),
+            models=plan.nodes,
+            stay_cordoned=stay_cordoned,
+            autoscaling=control_plane.autoscaling,
         )
 
     return room_for
@@ -83,23 +101,31 @@ def competitors_for_new_node(
 ) -> Iterator[LivePod]:
     """Yield the Pending pods that could take a new node before a pod which a budget awaits.
 
-    The real queue is ordered by each pod's last attempt, which no snapshot shows.
+    `stuck` is the drain without new nodes, and `after` is the drain with them. The real scheduler
+    orders its queue by each pod's last attempt, which no snapshot shows. So a pod that loses in the
+    simulation may win in the cluster.
     """
     world = after.world
-    awaited = {live.key for live in stuck.awaited}
-    bound = [e for e in world.events if e.code == "bound" and e.pod.key in awaited]
-    new = {e.node for e in bound if e.node not in stuck.world.initial.cluster.nodes}
-    lowest = min((event.pod.view.priority for event in bound), default=0)
-    waiting = (p for p in world.store.pods.unsettled() if new and p.active and not p.node)
-    old = (live for live in waiting if not after.is_new(live) and live.view.priority >= lowest)
-    for live in {live.owner or live.key: live for live in old}.values():
+    awaited_keys = {live.key for live in stuck.awaited}
+    bindings = [e for e in world.events if e.code == "bound" and e.pod.key in awaited_keys]
+    new_nodes = {e.node for e in bindings if e.node not in stuck.world.initial.cluster.nodes}
+    if not new_nodes:
+        return
+    lowest_priority = min(event.pod.view.priority for event in bindings)
+
+    one_pod_per_owner: dict[object, LivePod] = {}
+    for live in world.store.pods.unsettled():
+        is_pending = live.active and not live.node
+        if is_pending and not after.is_new(live) and live.view.priority >= lowest_priority:
+            one_pod_per_owner[live.owner or live.key] = live
+    for live in one_pod_per_owner.values():
         attempt = world.scheduler.attempt(live.view, world.initial.cluster, dry_runs=False)
-        if new.intersection(attempt.feasible):
+        if new_nodes.intersection(attempt.feasible):
             yield live
 
 
 def with_node_edits(plan: Maintenance, edits: Edits) -> Maintenance:
-    """Return the drain in a cluster to which the edits have been applied."""
+    """Return the plan for the same drain, in a cluster to which the edits have been applied."""
     cluster = plan.cluster
     for edit in edits:
         cluster = edit.apply_to_cluster(cluster)

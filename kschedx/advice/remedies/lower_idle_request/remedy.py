@@ -1,4 +1,9 @@
-"""Lower an oversized request, the pod's own or a neighbour's, if metrics show that it is unused."""
+"""The remedy that lowers an oversized request, if metrics show that much of it is unused.
+
+For example, a pod lacks 1Gi of memory, and a neighbour requests 4Gi but uses 500Mi. The lowered
+request, a "cut", may be the Pending pod's own or a neighbour's. This remedy runs after the others,
+so that it can replace a cut that they have proposed without knowing the use.
+"""
 
 from collections.abc import Iterator
 from typing import Final
@@ -10,21 +15,28 @@ from kschedx.model.api.metrics import PodMetrics
 
 
 def _revise(incident: Incident) -> Iterator[Proposal]:
-    """Yield the cuts for which use shows the room, in place of one that only guesses."""
+    """Yield the cuts that metrics support, and withdraw the guessed cuts that they replace."""
     evidence = incident.evidence
     if evidence is None or incident.outcomes is None or incident.waiting_is_enough:
         return
     if not (evidence.shortage and evidence.snapshot.all(PodMetrics) and is_searched(incident)):
         return
 
-    from kschedx.advice.remedies.lower_idle_request.search import UnusedRoom  # few have metrics
+    # Few snapshots have metrics, so the search is imported only when it is needed.
+    from kschedx.advice.remedies.lower_idle_request.search import UnusedRoom
 
-    certain = {fix.codes for fix in incident.fixes if fix.complete and not fix.edits[0].proviso}
-    for cut in UnusedRoom(incident, evidence, evidence.shortage, incident.outcomes).candidates():
-        if cut.codes in certain:
+    # A fix's `codes` are the kinds of its edits. Without a proviso, such as "if that is enough", a
+    # complete fix is no guess, and needs no replacement.
+    certain_codes = {
+        fix.codes for fix in incident.fixes if fix.complete and not fix.edits[0].proviso
+    }
+    search = UnusedRoom(incident, evidence, evidence.shortage, incident.outcomes)
+    for cut in search.candidates():
+        if cut.codes in certain_codes:
             continue
-        if cut.replayed:
-            for guess in [fix for fix in incident.fixes if fix.codes == cut.codes]:
+        if cut.replayed:  # it was simulated, and is not merely advice to measure the use
+            guesses = [fix for fix in incident.fixes if fix.codes == cut.codes]
+            for guess in guesses:
                 incident.withdraw(guess)
         yield cut
 

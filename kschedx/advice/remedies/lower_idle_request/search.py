@@ -1,8 +1,12 @@
-"""Proposes to lower an oversized request, the pod's own or a neighbour's, where use is known."""
+"""Searches for the smallest cut of an oversized request with which a Pending pod gets a node.
+
+A "cut" lowers one container's request for cpu or memory, but never below what metrics show that it
+uses. It may be in the Pending pod's own workload, or in a "neighbour": another workload on the
+nodes that lack room. A neighbour's cut needs a rollout, so the search simulates that too.
+"""
 
 from bisect import bisect_left
 from collections.abc import Iterable, Iterator
-from itertools import islice
 
 from kschedx.advice.candidate import Candidate, steps_for_edits
 from kschedx.advice.edits.edit import Edits
@@ -44,33 +48,49 @@ class _Oversized(Record):
     cut: LowerRequest
     use: ContainerUse
     needs_peak: bool
-    """Whether a wrong cut could kill or throttle it, and only a sample speaks for one."""
+    """Whether the peak use must be known before a cut is proposed.
+
+    That is so if a wrong cut could kill or throttle the container, and only one sample supports it.
+    """
 
 
 class UnusedRoom(Record):
-    """The proposer for one pod for which nodes lack cpu or memory."""
+    """The search for one Pending pod for which the nodes lack cpu or memory."""
 
     incident: Incident
+    """The workload whose pod waits, with the fixes that have been found so far."""
     evidence: Evidence
     shortage: Shortage
     outcomes: Outcomes
-    """What simulates the rollout of a neighbour, in the cluster as it is."""
+    """The simulator for a neighbour's rollout, in the cluster as it is now."""
 
     def candidates(self) -> Iterator[Candidate]:
-        """Yield the least cut of its own request and of a neighbour's, or else whom to look at."""
-        if self.shortage.resource not in MEASURED or self._is_clean((), self.incident.pod):
-            return
-        own = self._oversized(self.incident.pod)
-        fixes = [self._fix(own)] if own and self._is_allowed(own) and not own.needs_peak else []
-        holders = list(filter(self._is_allowed, self._holders()))
-        others = (each for each in holders if not (each.needs_peak or self._is_own(each)))
-        fixes.append(_least_disruptive(filter(None, map(self._fix, others))))
-        yield from filter(None, fixes)
-        if not any(fixes):
-            yield from islice((self._question(each) for each in holders if each.needs_peak), 1)
+        """Yield the smallest working cut of the pod's own request, and that of one neighbour.
 
-    def _oversized(self, pod: Pod) -> _Oversized | None:
-        """Return the pod's container that can spare the most."""
+        If there is neither, yield the advice to measure a workload whose peak use is unknown.
+        """
+        if self.shortage.resource not in MEASURED or self._succeeds_cleanly((), self.incident.pod):
+            return
+        own_request = self._most_oversized_request(self.incident.pod)
+        own_fix = None
+        if own_request and self._is_allowed(own_request) and not own_request.needs_peak:
+            own_fix = self._find_fix(own_request)
+
+        idle = [request for request in self._idle_requests_nearby() if self._is_allowed(request)]
+        of_neighbours = (r for r in idle if not (r.needs_peak or self._is_own(r)))
+        neighbour_fix = _least_disruptive(filter(None, map(self._find_fix, of_neighbours)))
+
+        if own_fix:
+            yield own_fix
+        if neighbour_fix:
+            yield neighbour_fix
+        if not (own_fix or neighbour_fix):
+            unproven = next((request for request in idle if request.needs_peak), None)
+            if unproven:
+                yield self._measure_peak_advice(unproven)
+
+    def _most_oversized_request(self, pod: Pod) -> _Oversized | None:
+        """Return the request of the pod's container that can spare the most; None if none can."""
         resource = self.shortage.resource
         cluster = self.incident.cluster
         request = OversizedRequest.of(pod, resource, cluster)
@@ -87,45 +107,58 @@ class UnusedRoom(Record):
         )
         return _Oversized(pod, cut, request.use, request.needs_peak)
 
-    def _holders(self) -> list[_Oversized]:
-        """Return the workloads of the In use row that can be rolled out, the idlest first."""
-        idle = idle_requests(self.shortage.resource, self.shortage.near_nodes, self.evidence)
-        pods = (each.pod for each in idle if each.suffices)
-        # A pod that only a simulation has made has no use, and no command can name it.
-        real = (pod for pod in pods if self.incident.cluster.find(pod.key) is not None)
-        rollable = (pod for pod in real if rollable_owner(pod, self.evidence.snapshot))
-        return list(filter(None, map(self._oversized, rollable)))
+    def _idle_requests_nearby(self) -> list[_Oversized]:
+        """Return the oversized requests of running pods of which each alone could make room.
 
-    def _is_own(self, found: _Oversized) -> bool:
-        return self.evidence.workload_of(found.pod) == self.evidence.own_workload
+        The most oversized comes first. Only workloads that can be rolled out are considered.
+        """
+        requests = []
+        for idle in idle_requests(self.shortage.resource, self.shortage.near_nodes, self.evidence):
+            # A pod that only a simulation has made has no metrics, and no command can name it.
+            if not idle.suffices or self.incident.cluster.find(idle.pod.key) is None:
+                continue
+            if not rollable_owner(idle.pod, self.evidence.snapshot):
+                continue
+            if request := self._most_oversized_request(idle.pod):
+                requests.append(request)
+        return requests
 
-    def _is_allowed(self, found: _Oversized) -> bool:
-        candidate = Candidate(next(self._ways(found)))
+    def _is_own(self, request: _Oversized) -> bool:
+        return self.evidence.workload_of(request.pod) == self.evidence.own_workload
+
+    def _is_allowed(self, request: _Oversized) -> bool:
+        """Return whether the rules for fixes permit this cut, so that it is worth simulating."""
+        candidate = Candidate(next(self._deepest_cuts(request)))
         return self.incident.review.is_worth_simulating(candidate, with_details=False)
 
-    def _ways(self, found: _Oversized) -> Iterator[Edits]:
-        """Yield the deepest cut, and for a neighbour also with a rollout that needs no room."""
-        item = rollable_owner(found.pod, self.evidence.snapshot)
-        if item is None or self._is_own(found):
-            yield (found.cut,)
-            return
-        edit = LowerOtherRequest(Owner.of(item), found.pod.key, found.cut)
-        yield (edit,)
-        limits = item.replica_limits
-        if limits and not limits.max_unavailable and item.metadata.controller is None:
-            yield (_without_surge(edit, item),)
+    def _deepest_cuts(self, request: _Oversized) -> Iterator[Edits]:
+        """Yield the ways to make the deepest cut, each as a set of edits.
 
-    def _fix(self, found: _Oversized) -> Candidate | None:
-        with Allowance(SearchKind.FIXES):
-            for deepest in self._ways(found):
-                edits = self._admitted(deepest)
+        A neighbour whose rollout must first add a pod gets a second way, with maxSurge 0.
+        """
+        workload = rollable_owner(request.pod, self.evidence.snapshot)
+        if workload is None or self._is_own(request):
+            yield (request.cut,)
+            return
+        edit = LowerOtherRequest(Owner.of(workload), request.pod.key, request.cut)
+        yield (edit,)
+        limits = workload.replica_limits
+        if limits and not limits.max_unavailable and workload.metadata.controller is None:
+            yield (_without_surge(edit, workload),)
+
+    def _find_fix(self, request: _Oversized) -> Candidate | None:
+        """Return a fix with the smallest cut of this request that works; None if no cut does."""
+        with Allowance(SearchKind.FIXES):  # limits the work that the simulations may cost
+            for deepest in self._deepest_cuts(request):
+                edits = self._deepest_admitted(deepest)
                 if not self._is_enough(edits):
                     continue
+                # `least` finds the mildest version of the edits that still passes a test.
                 if not self._only_moves_a_pod(edits):
-                    return self._candidate(least(edits, self._is_enough), found)
+                    return self._build_candidate(least(edits, self._is_enough), request)
                 # A DaemonSet needs room on each of its nodes, which no move gives it.
                 if is_one_per_node(self.incident.pod) and self._frees_whole_pod(edits):
-                    return self._candidate(least(edits, self._frees_whole_pod), found)
+                    return self._build_candidate(least(edits, self._frees_whole_pod), request)
                 self.incident.review.reject(Candidate(edits), ONLY_MOVES)
                 return None
             self.incident.review.reject(Candidate(deepest), DOES_NOT_HELP)
@@ -150,33 +183,42 @@ class UnusedRoom(Record):
         needed = self.evidence.attempt.pod.spec_requests.get(edit.cut.resource, 0)
         return edit.cut.before - edit.cut.after >= needed and self._is_enough(edits)
 
-    def _admitted(self, deepest: Edits) -> Edits:
-        """Return the deepest version that nothing refuses, such as the minimum of a LimitRange."""
+    def _deepest_admitted(self, deepest: Edits) -> Edits:
+        """Return the deepest version of a cut that is not refused, as by a LimitRange's minimum.
+
+        If every version is refused, return `deepest`.
+        """
         if not self._is_refused(deepest):
             return deepest
-        milder: list[Edits] = [(each,) for each in deepest[0].milder()]
-        count = bisect_left(milder, x=True, key=self._is_refused)
-        return milder[count - 1] if count else deepest
+        # The smallest cut comes first, so the allowed versions are followed by the refused ones.
+        milder: list[Edits] = [(edit,) for edit in deepest[0].milder()]
+        allowed_count = bisect_left(milder, x=True, key=self._is_refused)
+        return milder[allowed_count - 1] if allowed_count else deepest
 
-    def _as_own(self, edits: Edits) -> tuple[Edits, Pod]:
-        """Return the edits as the changed workload sees them, with one of its pods."""
+    def _as_changed_workload(self, edits: Edits) -> tuple[Edits, Pod]:
+        """Return the edits as the workload that they change sees them, with one of its pods.
+
+        For a neighbour, that unwraps the `LowerOtherRequest`.
+        """
         if isinstance(edit := edits[0], LowerOtherRequest):
             return edit.parts, edit.pod_in(self.evidence.snapshot)
         return edits, self.incident.pod
 
     def _outcome(self, edits: Edits, pod: Pod) -> Outcome | None:
+        """Simulate the edits, and return how far the workload of `pod` gets; None if unknown."""
         if pod is self.incident.pod:
             return self.incident.outcome(edits, Wanted.WITHOUT_VICTIMS)
         return self.outcomes.of(edits, pod, Wanted.WITHOUT_VICTIMS)
 
     def _is_refused(self, edits: Edits) -> bool:
-        if forbidden_reason(*self._as_own(edits), self.incident.cluster):
+        """Return whether the cut is forbidden, or the API server would refuse the new pods."""
+        if forbidden_reason(*self._as_changed_workload(edits), self.incident.cluster):
             return True
-        outcome = self._outcome(*self._as_own(edits))
+        outcome = self._outcome(*self._as_changed_workload(edits))
         return bool(outcome and outcome.stop and outcome.stop.code is StopCode.REFUSED)
 
-    def _is_clean(self, edits: Edits, pod: Pod) -> bool:
-        """Return whether the pod's workload gets all its pods, with no victim and no new node."""
+    def _succeeds_cleanly(self, edits: Edits, pod: Pod) -> bool:
+        """Return whether the workload of `pod` gets all its pods, with no eviction or new node."""
         outcome = self._outcome(edits, pod)
         if outcome is None or outcome.victims or outcome.added_nodes:
             return False
@@ -184,81 +226,96 @@ class UnusedRoom(Record):
 
     def _is_enough(self, edits: Edits) -> bool:
         """Return whether the changed workload rolls out, and the waiting one gets its nodes."""
-        rolls_out = not self._is_refused(edits) and self._is_clean(*self._as_own(edits))
-        return rolls_out and self._is_clean(edits, self.incident.pod)
+        rolls_out = not self._is_refused(edits) and self._succeeds_cleanly(
+            *self._as_changed_workload(edits)
+        )
+        return rolls_out and self._succeeds_cleanly(edits, self.incident.pod)
 
-    def _candidate(self, edits: Edits, found: _Oversized) -> Candidate:
+    def _build_candidate(self, edits: Edits, request: _Oversized) -> Candidate:
+        """Return the edits as a tested fix, with its commands and its warnings."""
         pod = self.incident.pod
-        check = self._check(found)
+        check = self._peak_use_check(request)
         first, *rest = steps_for_edits(edits, pod, self.incident.cluster)
+        # The user should look at the real use before running any command.
         first = replace(first, confirm=check.command, look_for=check.look_for, is_check_first=True)
-        fix = Candidate(edits, steps=(first, *rest), notes=tuple(self._basis(found)))
+        fix = Candidate(edits, steps=(first, *rest), notes=tuple(self._evidence_rows(request)))
         fix = self.incident.tested(fix)
-        if self._is_own(found):
+        if self._is_own(request):
             return fix
+
         if self._is_deeper_for_surge(edits):
             text = "a smaller cut would do, but its rollout needs room for an extra pod"
             fix = fix.with_rows(Row(Label.NOTE, text))
-        rollout = self._outcome(*self._as_own(edits))
+        # A dip is a temporary drop in the neighbour's number of Ready pods.
+        rollout = self._outcome(*self._as_changed_workload(edits))
         if rollout and (dip := Dip.of(rollout, Naming(self.incident.cluster, pod.namespace))):
             return replace(fix, dips=(dip,)).with_rows(dip.row)
-        name = self.evidence.workload_of(found.pod)
+        name = self.evidence.workload_of(request.pod)
         return fix.with_rows(Row(Label.HARM, f"replaces the pods of {name} in a rollout"))
 
     def _is_deeper_for_surge(self, edits: Edits) -> bool:
-        """Return whether a neighbour could keep more if its rollout had no extra pod."""
+        """Return whether a smaller cut would do if the neighbour's rollout had no extra pod."""
         edit = edits[0]
         snapshot = self.evidence.snapshot
         if not isinstance(edit, LowerOtherRequest) or edit.strategy:
             return False
-        item = rollable_owner(edit.pod_in(snapshot), snapshot)
+        workload = rollable_owner(edit.pod_in(snapshot), snapshot)
         milder = edit.milder()
-        if not (milder and item and item.replica_limits) or self._is_enough((milder[-1],)):
+        if not (milder and workload and workload.replica_limits) or self._is_enough((milder[-1],)):
             return False
-        return self._is_enough((_without_surge(milder[-1], item),))
+        return self._is_enough((_without_surge(milder[-1], workload),))
 
-    def _question(self, found: _Oversized) -> Candidate:
-        """Name a workload whose request only its peak could show to be too high."""
-        resource = found.cut.resource
-        check = self._check(found)
-        request = self.evidence.unit(resource).amount(found.cut.before, needed=True)
-        fate = "killed" if resource == MEMORY else "throttled"
+    def _measure_peak_advice(self, request: _Oversized) -> Candidate:
+        """Return the advice to measure a workload's peak use, as one sample is not proof enough."""
+        resource = request.cut.resource
+        check = self._peak_use_check(request)
+        amount = self.evidence.unit(resource).amount(request.cut.before, needed=True)
+        consequence = "killed" if resource == MEMORY else "throttled"
         step = reading_step(
-            f"Find out whether {self.evidence.workload_of(found.pod)} needs its {request}",
+            f"Find out whether {self.evidence.workload_of(request.pod)} needs its {amount}",
             check.command,
-            Row(Label.UNSURE, f"{self._sample(found)}. With too little, it may be {fate}"),
+            Row(
+                Label.UNSURE,
+                f"{self._describe_sample(request)}. With too little, it may be {consequence}",
+            ),
             look_for=check.look_for,
         )
-        kind = found.cut.remedy if self._is_own(found) else RemedyKind.STOP_OTHER
+        kind = request.cut.remedy if self._is_own(request) else RemedyKind.STOP_OTHER
         return Candidate.of_manual_step(replace(step, remedy=kind))
 
-    def _check(self, found: _Oversized) -> checks.Check:
-        return checks.peak_use(found.pod, found.cut.resource, self.evidence.snapshot)
+    def _peak_use_check(self, request: _Oversized) -> checks.Check:
+        return checks.peak_use(request.pod, request.cut.resource, self.evidence.snapshot)
 
-    def _sample(self, found: _Oversized) -> str:
-        use = found.use
-        used = self.evidence.unit(found.cut.resource).part(use.highest)
+    def _describe_sample(self, request: _Oversized) -> str:
+        """Return a clause on the measured use, and on how little that measurement proves."""
+        use = request.use
+        used = self.evidence.unit(request.cut.resource).part(use.highest)
         used = f"up to {used} per pod" if use.running > 1 else used
         text = f"it uses {used}, but that is one short sample"
         if use.witnesses < use.running:
             text += f" of {use.witnesses} of its {use.running} pods"
         return text
 
-    def _basis(self, found: _Oversized) -> Iterator[Row]:
-        yield Row(Label.UNSURE, self._sample(found))
-        resource = found.cut.resource
-        use = found.use
+    def _evidence_rows(self, request: _Oversized) -> Iterator[Row]:
+        """Yield the rows on what a cut rests on, and on what could make it wrong."""
+        yield Row(Label.UNSURE, self._describe_sample(request))
+        resource = request.cut.resource
+        use = request.use
         if use.bounded_by:
-            most = self.evidence.unit(resource).part(use.recommended)
-            text = f"VerticalPodAutoscaler {use.bounded_by} recommends at most {most}"
+            upper_bound = self.evidence.unit(resource).part(use.recommended)
+            text = f"VerticalPodAutoscaler {use.bounded_by} recommends at most {upper_bound}"
             yield Row(Label.NOTE, text)
-        if not self.evidence.snapshot.read(HorizontalPodAutoscaler, found.pod.namespace):
+        # An HPA measures use as a share of the request, so a lower request can make it scale up.
+        if not self.evidence.snapshot.read(HorizontalPodAutoscaler, request.pod.namespace):
             text = f"HorizontalPodAutoscalers were not read, and one on {resource} may add replicas"
             yield Row(Label.UNSURE, text)
 
 
 def _least_disruptive(fixes: Iterable[Candidate]) -> Candidate | None:
-    """Return the first fix whose rollout keeps all pods Ready, or else one that keeps any."""
+    """Return the first fix whose rollout keeps all pods Ready; None if there are no fixes.
+
+    Otherwise return the fix that takes the fewest workloads down completely.
+    """
     with_dips = []
     for fix in fixes:
         if not fix.dips:
@@ -267,5 +324,6 @@ def _least_disruptive(fixes: Iterable[Candidate]) -> Candidate | None:
     return min(with_dips, key=lambda fix: fix.losses().down, default=None)
 
 
-def _without_surge(edit: LowerOtherRequest, item: Workload) -> LowerOtherRequest:
-    return replace(edit, strategy=SetStrategy(key_of(item), 0, 1, item.kind))
+def _without_surge(edit: LowerOtherRequest, workload: Workload) -> LowerOtherRequest:
+    """Return the edit with maxSurge 0 and maxUnavailable 1, so that its rollout needs no room."""
+    return replace(edit, strategy=SetStrategy(key_of(workload), 0, 1, workload.kind))

@@ -1,4 +1,11 @@
-"""The fixes for a pod that waits because of its scheduler, and not of the nodes."""
+"""The fixes for a pod that is Pending because of its scheduler, and not because of the nodes.
+
+kschedx "replays" a pod: it computes what the real scheduler would decide. This module covers the
+cases in which that does not explain the pod. For example, the pod fits and is Pending all the same,
+has a scheduling gate, or names a scheduler that does not run. Each `*_steps` function or `Proposer`
+class serves one type of diagnosis, and mostly yields manual steps: advice that no simulation can
+test.
+"""
 
 from collections.abc import Iterator, Sequence
 from functools import partial
@@ -76,7 +83,7 @@ from kschedx.model.ecosystem.event_phrases import Meaning
 from kschedx.model.ecosystem.node_kinds import FARGATE_MOST, MANAGED_LABELS, RESTRICTIONS, SCHEDULER
 from kschedx.model.ecosystem.schedulers import DEFAULT_NAME, POD_GROUP_KEYS
 
-# The steps to look into the scheduler's decision on a pod.
+# The steps that several diagnoses share.
 
 NO_LEADER: Final = Row(Label.HARM, "no pod is scheduled until a scheduler leads again")
 
@@ -91,31 +98,38 @@ def log_steps(evidence: Evidence) -> Iterator[ManualStep]:
         )
 
 
-def restart_step(evidence: Evidence, missed: str) -> ManualStep:
-    """Return the advice to restart the scheduler, so that it reads the `missed` objects again."""
+def restart_step(evidence: Evidence, missed_objects: str) -> ManualStep:
+    """Return the advice to restart the scheduler, so that it fills its cache anew.
+
+    `missed_objects` names what the scheduler may have missed a change of, such as "nodes".
+    """
     scheduler = scheduler_pod(evidence)
+    is_static_pod = scheduler is not None and MIRROR in scheduler.metadata.annotations
+    is_default_scheduler = evidence.pod.spec.scheduler_name in ("", DEFAULT_NAME)
     notes = [NO_LEADER]
-    if scheduler is not None and MIRROR in scheduler.metadata.annotations:
+    if is_static_pod:
         note = "stop its container on the node, as deleting a static pod restarts nothing"
         notes.append(Row(Label.NOTE, note))
-    elif scheduler is None and evidence.pod.spec.scheduler_name in ("", DEFAULT_NAME):
+    elif scheduler is None and is_default_scheduler:
+        # In a managed cluster, such as EKS or GKE, users cannot see or restart kube-scheduler.
         nodes = evidence.cluster.nodes.values()
-        if any(key in node.labels for node in nodes for key in MANAGED_LABELS):
+        is_managed = any(key in node.labels for node in nodes for key in MANAGED_LABELS)
+        if is_managed:
             return ManualStep(
-                f"Ask your provider whether the scheduler has missed a change of {missed}",
+                f"Ask your provider whether the scheduler has missed a change of {missed_objects}",
                 result="the provider restarts it, which nobody else can",
             ).with_check(checks.scheduler_lease())
         notes.append(ASK_PROVIDER)
-    result = f"it reads all {missed} again"
+
+    result = f"it reads all {missed_objects} again"
     step = ManualStep("Restart the leading scheduler", tuple(notes), result=result)
-    if scheduler and scheduler.metadata.controller and MIRROR not in scheduler.metadata.annotations:
-        keys = (scheduler.key,)
-        step = replace(step, command=delete_command(keys), deleted_pods=keys)
-    return step.with_check(
-        checks.scheduler_lease()
-        if evidence.pod.spec.scheduler_name in ("", DEFAULT_NAME)
-        else checks.get("leases", checks.EVERYWHERE, look_for="the holder of its Lease")
-    )
+    if scheduler and scheduler.metadata.controller and not is_static_pod:
+        pod_keys = (scheduler.key,)
+        step = replace(step, command=delete_command(pod_keys), deleted_pods=pod_keys)
+    if is_default_scheduler:
+        return step.with_check(checks.scheduler_lease())
+    check = checks.get("leases", checks.EVERYWHERE, look_for="the holder of its Lease")
+    return step.with_check(check)
 
 
 # The fixes for a pod that fits a node in the replay, and is Pending all the same.
@@ -124,20 +138,23 @@ _TRIED_ANEW: Final = "the scheduler tries a new pod"
 
 
 def scheduler_disagrees_steps(
-    found: SchedulerDisagrees, evidence: Evidence
+    diagnosis: SchedulerDisagrees, evidence: Evidence
 ) -> Iterator[ManualStep]:
-    if last_attempt_failed(evidence.pod):
-        yield _check_scheduler(evidence)
+    """Yield the advice for a pod that fits in the replay, but that the real scheduler refused."""
+    if last_attempt_failed(evidence.pod):  # it ended in an error, such as a refused binding
+        yield _check_scheduler_step(evidence)
         if lost_api_server(evidence.pod):
             action = "Restart the scheduler, if the API server is healthy and the pod stays Pending"
             yield ManualStep(action, (NO_LEADER,), result="it connects again").with_check(
                 checks.get("--raw=/readyz", look_for="ok, from the API server")
             )
         return
-    if misses_pods(evidence):
+    if misses_pods(evidence):  # the scheduler's reasons are about pods that kschedx has not read
         yield save_step(evidence.snapshot, "pods")
         return
-    if has_retried := waited_too_long(evidence):
+    # If the scheduler has not tried again yet, its next attempt may well succeed.
+    has_retried = waited_too_long(evidence)
+    if has_retried:
         yield recreate_step(evidence, result=_TRIED_ANEW)
     yield ManualStep(
         "Pass the scheduler's own settings with --scheduler-config, if the pod stays Pending",
@@ -158,36 +175,45 @@ def scheduler_disagrees_steps(
         yield restart_step(evidence, "nodes and pods")
 
 
-def scheduler_outdated_steps(found: SchedulerOutdated, evidence: Evidence) -> Iterator[ManualStep]:
+def scheduler_outdated_steps(
+    diagnosis: SchedulerOutdated, evidence: Evidence
+) -> Iterator[ManualStep]:
+    """Yield the advice for a scheduler whose cache has probably missed a change of a node."""
     yield restart_step(evidence, "nodes")
 
 
-def scheduler_silent_steps(found: SchedulerSilent, evidence: Evidence) -> Iterator[ManualStep]:
-    if found.is_overlooked(evidence):
+def scheduler_silent_steps(diagnosis: SchedulerSilent, evidence: Evidence) -> Iterator[ManualStep]:
+    """Yield the advice for a pod that fits, but for which the scheduler has recorded nothing.
+
+    Yield nothing unless the scheduler has handled newer pods, and so is known to run.
+    """
+    if diagnosis.is_overlooked(evidence):
         yield recreate_step(evidence, result=_TRIED_ANEW)
         yield restart_step(evidence, "pods")
-    elif found.handles_newer_pods:
+    elif diagnosis.handles_newer_pods:
         if not evidence.snapshot.read(Event, evidence.pod.namespace):
             yield events_step(evidence)
-        yield _check_scheduler(evidence)
+        yield _check_scheduler_step(evidence)
 
 
-def _check_scheduler(evidence: Evidence) -> ManualStep:
+def _check_scheduler_step(evidence: Evidence) -> ManualStep:
+    """Return the advice to check that the pod's scheduler runs, or to read its log."""
     return check_step(evidence.actor(decision(evidence)))
 
 
 # The fixes for a pod about which the replay cannot decide.
 
 
-def kinds_not_read_steps(found: KindsNotRead, evidence: Evidence) -> Iterator[ManualStep]:
-    if found.forbidden:
-        names = join_few_names(found.kinds)
+def kinds_not_read_steps(diagnosis: KindsNotRead, evidence: Evidence) -> Iterator[ManualStep]:
+    """Yield how to give kschedx the kinds of objects, such as claims, that it has not read."""
+    if diagnosis.forbidden:
+        names = join_few_names(diagnosis.kinds)
         yield ManualStep(
             f"Ask for the right to list {names} objects, if you lack it",
             result="kschedx can check the pod",
             changes=False,
         ).with_check(Check(kubectl("auth", "can-i", "--list"), "the verb list for these kinds"))
-    elif resources := resources_to_save(found.kinds):
+    elif resources := resources_to_save(diagnosis.kinds):
         yield saving_step(
             "Save the missing objects, and read them with another -f more.json",
             resources,
@@ -195,43 +221,46 @@ def kinds_not_read_steps(found: KindsNotRead, evidence: Evidence) -> Iterator[Ma
         )
 
 
-def scheduler_error_steps(found: SchedulerError, evidence: Evidence) -> Iterator[ManualStep]:
+def scheduler_error_steps(diagnosis: SchedulerError, evidence: Evidence) -> Iterator[ManualStep]:
+    """Yield where to look if the scheduler fails with an error, usually for an invalid field."""
     check = spec_check(evidence, "affinity", "the key or the value that the error quotes")
     step = no_fix_step("Look for the invalid value, first in the pod's affinity", check)
     yield replace(step, remedy=RemedyKind.CORRECT_VALUE)
 
 
-def rule_not_replayed_steps(found: RuleNotReplayed, evidence: Evidence) -> Iterator[ManualStep]:
+def rule_not_replayed_steps(diagnosis: RuleNotReplayed, evidence: Evidence) -> Iterator[ManualStep]:
+    """Yield where to look if a rule that kschedx does not model, such as an extender, may apply."""
     if not evidence.pod.metadata.uid:
-        return
+        return  # the pod was never created, so there are no events or log lines about it
     if evidence.has_no_events or quoted_reason(evidence.pod) or any(event_rows(evidence)):
+        # The answer already has what the pod and its events say, so only the log can add more.
         yield from log_steps(evidence)
     else:
         yield events_step(evidence)
 
 
-# The fixes for a pod that the scheduler holds back, because of a gate or of its gang.
+# The fixes for a pod that the scheduler holds back, because of a scheduling gate, or because it
+# belongs to a gang: a group of pods that must start together.
 
 
-def gated_steps(found: Gated, evidence: Evidence) -> Iterator[ManualStep]:
-    gate = found.known
+def gated_steps(diagnosis: Gated, evidence: Evidence) -> Iterator[ManualStep]:
+    """Yield what to change or to read, so that the controller of the pod's gate removes it."""
+    gate = diagnosis.known  # None unless the gate is that of a known product, such as Kueue
     pod = evidence.pod
     if not pod.metadata.uid:
-        return
-    if gate is not None and found.missing_label:
-        label = kubectl(
-            "label", "pod", pod.name, "-n", pod.namespace, f"{found.missing_label}=QUEUE"
-        )
-        diff = metadata_diff(evidence, "labels", found.missing_label, "QUEUE")
+        return  # the pod was never created
+    if gate is not None and (queue_label := diagnosis.missing_label):
+        command = kubectl("label", "pod", pod.name, "-n", pod.namespace, f"{queue_label}=QUEUE")
+        diff = metadata_diff(evidence, "labels", queue_label, "QUEUE")
         yield ManualStep(
-            f"Name a queue of namespace {pod.namespace} in the label "
-            f"{found.missing_label} of "
+            f"Name a queue of namespace {pod.namespace} in the label {queue_label} of "
             f"{evidence.workload_of(pod)}",
             confirm=kubectl("get", gate.queue_resource, "-n", pod.namespace),
             result=f"{gate.holder} can admit it",
             remedy=RemedyKind.CORRECT_VALUE,
             look_for="QUEUE: one of these",
-            command="" if pod.metadata.controller else label,
+            # A pod without a controller is labelled directly. Otherwise its template has to change.
+            command="" if pod.metadata.controller else command,
             diff=diff if pod.metadata.controller else None,
         )
     elif gate is not None and gate.objects:
@@ -240,45 +269,52 @@ def gated_steps(found: Gated, evidence: Evidence) -> Iterator[ManualStep]:
             f"Read what {gate.holder} waits for", command, look_for="conditions and events"
         )
     else:
-        who = gate.holder if gate else f"the controller of {join_few_names(found.holders)}"
-        yield find_pods_step(f"Check that {who} runs, and read its log")
+        holder = gate.holder if gate else f"the controller of {join_few_names(diagnosis.holders)}"
+        yield find_pods_step(f"Check that {holder} runs, and read its log")
 
 
 class GangIncompleteProposer(Proposer):
+    """The fixes for a pod of kube-scheduler whose group is missing, or has too few pods."""
+
     diagnosis: GangIncomplete
 
     useless = (Edit,)  # no change lets a pod fit that the scheduler does not try
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        found = self.diagnosis
-        step = partial(ManualStep, result="the scheduler tries the gang, which may not fit")
-        groups = "podgroups.scheduling.k8s.io", "-n", evidence.pod.namespace
-        if not found.min_count:
-            action = f"Create {found.group} in namespace {evidence.pod.namespace}"
-            yield step(action, remedy=RemedyKind.CREATE_MISSING).with_check(
-                checks.get(*groups, look_for="a similar name")
+        gang = self.diagnosis
+        namespace = evidence.pod.namespace
+        make_step = partial(ManualStep, result="the scheduler tries the gang, which may not fit")
+        pod_groups = "podgroups.scheduling.k8s.io", "-n", namespace
+        if not gang.min_count:  # the group does not exist
+            action = f"Create {gang.group} in namespace {namespace}"
+            yield make_step(action, remedy=RemedyKind.CREATE_MISSING).with_check(
+                checks.get(*pod_groups, look_for="a similar name")
             )
             return
-        missing = format_count(found.min_count - found.pod_count, "more pod")
-        yield step(
-            f"Create {missing} in the group, or find out why its controller does not",
-            confirm=kubectl("get", "events", "-n", evidence.pod.namespace),
+        missing_pods = format_count(gang.min_count - gang.pod_count, "more pod")
+        yield make_step(
+            f"Create {missing_pods} in the group, or find out why its controller does not",
+            confirm=kubectl("get", "events", "-n", namespace),
             remedy=RemedyKind.CREATE_MISSING,
             look_for="FailedCreate",
         )
-        action = f"Create the group anew with minCount {found.pod_count}, if that is enough"
+        action = f"Create the group anew with minCount {gang.pod_count}, if that is enough"
         diff = field_diff(
-            f"The gang policy of {found.group}", "minCount", found.min_count, found.pod_count
+            f"The gang policy of {gang.group}", "minCount", gang.min_count, gang.pod_count
         )
-        yield step(action, remedy=RemedyKind.FEWER_REPLICAS, diff=diff).with_check(
-            checks.get(*groups, "-o", "yaml", look_for="its manifest, to copy")
+        yield make_step(action, remedy=RemedyKind.FEWER_REPLICAS, diff=diff).with_check(
+            checks.get(*pod_groups, "-o", "yaml", look_for="its manifest, to copy")
         )
 
 
-def gang_not_checked_steps(found: GangNotChecked, evidence: Evidence) -> Iterator[ManualStep]:
+def gang_not_checked_steps(diagnosis: GangNotChecked, evidence: Evidence) -> Iterator[ManualStep]:
+    """Yield the advice to make room for the whole gang, if the scheduler has reported on it.
+
+    The pod fits on its own, and kschedx does not check whether all pods of the gang fit at once.
+    """
     gang = gang_of(evidence.pod, evidence.snapshot)
-    if gang is not None and found.min_count and (gang.condition or quoted_reason(evidence.pod)):
-        action = f"Make room for {found.min_count} such pods at the same time"
+    if gang is not None and diagnosis.min_count and (gang.condition or quoted_reason(evidence.pod)):
+        action = f"Make room for {diagnosis.min_count} such pods at the same time"
         yield ManualStep(
             action, result="the gang can start", remedy=RemedyKind.ADD_MACHINES
         ).with_check(Check(kubectl("describe", "nodes"), "the room under Allocated resources"))
@@ -287,64 +323,76 @@ def gang_not_checked_steps(found: GangNotChecked, evidence: Evidence) -> Iterato
 # The fixes for a pod whose scheduler is not replayed, or does not exist.
 
 
-def _check(found: FargateRefuses, evidence: Evidence) -> Check:
-    code = found.restrictions[0]
-    pod = evidence.pod
+def _fargate_check(diagnosis: FargateRefuses, evidence: Evidence) -> Check:
+    """Return the read-only command that shows more about Fargate's first objection."""
+    code = diagnosis.restrictions[0]
     if field := RESTRICTIONS[code].field:
         return spec_check(evidence, field, "the values to change")
     if code in ("ebs", "storage", "unbound-claim"):
-        return checks.storage_drivers("efs.csi.aws.com")
-    return checks.manifest("pod", pod.key, "its profile label and its spec")
+        return checks.storage_drivers("efs.csi.aws.com")  # Fargate mounts only EFS volumes
+    return checks.manifest("pod", evidence.pod.key, "its profile label and its spec")
 
 
-def fargate_refuses_steps(found: FargateRefuses, evidence: Evidence) -> Iterator[ManualStep]:
-    restrictions = [RESTRICTIONS[code] for code in found.restrictions]
-    repairable = {"profile", "unbound-claim", "size", "other"}.issuperset(found.restrictions)
+def fargate_refuses_steps(diagnosis: FargateRefuses, evidence: Evidence) -> Iterator[ManualStep]:
+    """Yield the advice to run the pod on EC2 and, if possible, how it can stay on EKS Fargate."""
     yield _ec2_step(evidence)
-    if all(each.remedy for each in restrictions):
-        action, *more = dict.fromkeys(each.remedy for each in restrictions)
-        in_template = any(each.in_template for each in restrictions)
-        notes = tuple(Row(Label.NOTE, f"also {remedy}") for remedy in more)
-        result = "the pod can stay on Fargate"
-        step = ManualStep(capitalized(action), notes, result=result, in_template=in_template)
-        if found.restrictions == ("other",):
-            step = reading_step(step.action, "", NO_FIX)
-        if most := _beyond_fargate(evidence) if found.restrictions == ("size",) else {}:
-            yield with_lower_requests(step, most, evidence)
-            return
-        if edits := [*_off_the_host(evidence.pod, found.restrictions)]:
-            step = replace(step, diff=edit_diff(evidence, *edits))
-        elif found.restrictions == ("profile",):
-            step = replace(recreate_step(evidence, result=result), action=step.action)
-            step = with_profile(step, evidence.pod.namespace, evidence.cluster)
-        else:
-            step = step.with_check(_check(found, evidence))
-        yield replace(
-            step, remedy=RemedyKind.CORRECT_VALUE if repairable else RemedyKind.RELAX_RULE
-        )
+    # Some restrictions, such as that Fargate has no GPUs, have no remedy.
+    if all(RESTRICTIONS[code].remedy for code in diagnosis.restrictions):
+        yield _stay_on_fargate_step(diagnosis, evidence)
 
 
-def _off_the_host(pod: Pod, restrictions: Sequence[str]) -> Iterator[PodEdit]:
+def _stay_on_fargate_step(diagnosis: FargateRefuses, evidence: Evidence) -> ManualStep:
+    """Return one step with the remedies for all restrictions of Fargate that the pod violates."""
+    codes = diagnosis.restrictions
+    restrictions = [RESTRICTIONS[code] for code in codes]
+    action, *further_remedies = dict.fromkeys(restriction.remedy for restriction in restrictions)
+    in_template = any(restriction.in_template for restriction in restrictions)
+    notes = tuple(Row(Label.NOTE, f"also {remedy}") for remedy in further_remedies)
+    result = "the pod can stay on Fargate"
+    step = ManualStep(capitalized(action), notes, result=result, in_template=in_template)
+    if codes == ("other",):  # kschedx does not know Fargate's objection
+        step = reading_step(step.action, "", NO_FIX)
+    if codes == ("size",) and (max_amounts := _exceeded_fargate_limits(evidence)):
+        return with_lower_requests(step, max_amounts, evidence)
+
+    if edits := list(_host_network_removals(evidence.pod, codes)):
+        step = replace(step, diff=edit_diff(evidence, *edits))
+    elif codes == ("profile",):
+        step = replace(recreate_step(evidence, result=result), action=step.action)
+        step = with_profile(step, evidence.pod.namespace, evidence.cluster)
+    else:
+        step = step.with_check(_fargate_check(diagnosis, evidence))
+    # The remedies for the other restrictions give up a feature that the pod's spec asks for.
+    is_correction = {"profile", "unbound-claim", "size", "other"}.issuperset(codes)
+    kind = RemedyKind.CORRECT_VALUE if is_correction else RemedyKind.RELAX_RULE
+    return replace(step, remedy=kind)
+
+
+def _host_network_removals(pod: Pod, restrictions: Sequence[str]) -> Iterator[PodEdit]:
     """Yield the edits that remove the pod's use of its node's network."""
     if "host-network" in restrictions:
         yield LeaveHostNetwork()
     elif "host-port" in restrictions:
-        ports = (port for each in pod.spec.containers for port in each.ports if port.host_port)
-        yield from (DropHostPort(port.host_port, port.protocol or "TCP") for port in ports)
+        for container in pod.spec.containers:
+            for port in container.ports:
+                if port.host_port:
+                    yield DropHostPort(port.host_port, port.protocol or "TCP")
 
 
-def _beyond_fargate(evidence: Evidence) -> dict[str, int]:
-    """Return the most that Fargate has of each resource of which the pod requests more."""
-    most = {name: scheduler_amount(name, quantity) for name, quantity in FARGATE_MOST.items()}
+def _exceeded_fargate_limits(evidence: Evidence) -> dict[str, int]:
+    """Return Fargate's maximum for each resource of which the pod requests more than that."""
+    limits = {name: scheduler_amount(name, quantity) for name, quantity in FARGATE_MOST.items()}
     requests = evidence.attempt.pod.spec_requests
-    return {name: most[name] for name in most if requests.get(name, 0) > most[name]}
+    return {name: limit for name, limit in limits.items() if requests.get(name, 0) > limit}
 
 
 def _ec2_step(evidence: Evidence) -> ManualStep:
+    """Return the advice to move the pod from Fargate to EC2 nodes, and to add some if need be."""
     has_ec2 = not all(is_serverless(node.node) for node in evidence.cluster.nodes.values())
     action = "Run it on EC2 nodes" if has_ec2 else "Add a node group of EC2 instances for it"
     action += f", with labels that no Fargate profile matches in namespace {evidence.pod.namespace}"
     notes = []
+    # Normally a webhook of EKS sets the schedulerName. Otherwise the manifest may name it.
     if SCHEDULER not in (rule.value for rule in evidence.template_differences.added):
         notes.append(Row(Label.NOTE, f"its manifest must not name {SCHEDULER}"))
     result = f"kube-scheduler tries the pod{' once it is recreated' if evidence.exists else ''}"
@@ -354,10 +402,11 @@ def _ec2_step(evidence: Evidence) -> ManualStep:
     return step if has_ec2 else with_first_node_group(step, evidence.cluster)
 
 
-def other_scheduler_steps(found: OtherScheduler, evidence: Evidence) -> Iterator[ManualStep]:
+def other_scheduler_steps(diagnosis: OtherScheduler, evidence: Evidence) -> Iterator[ManualStep]:
+    """Yield where to look if the pod has a scheduler that kschedx cannot replay, like YuniKorn."""
     pod = evidence.pod
     if not pod.metadata.uid:
-        return
+        return  # the pod was never created, so its scheduler has not seen it
     events = events_of(evidence.snapshot, pod)
     if any(event.phrase(Meaning.REPLICAS_ON_ALL_NODES) for event in events):
         result = "each replica has a node of its own"
@@ -369,9 +418,10 @@ def other_scheduler_steps(found: OtherScheduler, evidence: Evidence) -> Iterator
             )
         )
         return
-    if ahead := found.ahead(evidence):
+
+    if older_in_queue := diagnosis.ahead(evidence):
         yield ManualStep(
-            f"Find out whether {ahead[0]} can ever start",
+            f"Find out whether {older_in_queue[0]} can ever start",
             (Row(Label.ASK, "its owner to shrink or remove it, if it cannot"),),
             result="it no longer holds up the queue",
             changes=False,
@@ -388,34 +438,44 @@ def other_scheduler_steps(found: OtherScheduler, evidence: Evidence) -> Iterator
         yield reading_step(
             "Read the status of its PodGroup", command, look_for="conditions and events"
         )
-    quotable = any(event.is_verbatim for event in events)
-    logs = list(log_steps(evidence))
-    if not quotable and not evidence.has_no_events:
+
+    can_quote_event = any(event.is_verbatim for event in events)
+    read_log_steps = list(log_steps(evidence))
+    if not can_quote_event and not evidence.has_no_events:
         yield events_step(evidence, "Read the pod's events, where its scheduler may say more")
-    elif not logs:
-        yield find_pods_step(f"Read the log of {found.scheduler_name}")
-    yield from logs
+    elif not read_log_steps:  # the scheduler's pod is unknown, so the user has to find it first
+        yield find_pods_step(f"Read the log of {diagnosis.scheduler_name}")
+    yield from read_log_steps
 
 
 class UnknownSchedulerProposer(Proposer):
+    """The fixes for a pod whose schedulerName is misspelt, or names a scheduler that is not there.
+
+    `diagnosis.similar` is the name that was probably meant, or "" if there is none.
+    """
+
     diagnosis: UnknownScheduler
 
     def edits(self, evidence: Evidence) -> Iterator[Edits]:
-        found = self.diagnosis
-        fits = evidence.if_tried is not None and evidence.if_tried.attempt.winners
+        """Also propose the default scheduler, if it would place the pod and no other is meant."""
+        diagnosis = self.diagnosis
+        would_fit = evidence.if_tried is not None and evidence.if_tried.attempt.winners
         yield from super().edits(evidence)
-        if fits and not (found.similar or found.in_use):
-            yield (UseDefaultScheduler("schedulerName", found.scheduler_name, DEFAULT_NAME),)
+        if would_fit and not (diagnosis.similar or diagnosis.in_use):
+            yield (UseDefaultScheduler("schedulerName", diagnosis.scheduler_name, DEFAULT_NAME),)
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        found = self.diagnosis
-        if not found.similar:
-            action = f"Check that the scheduler {found.scheduler_name} is installed and runs"
-            yield from tuple(log_steps(evidence)) or (find_pods_step(action),)
-        elif found.similar != DEFAULT_NAME:
+        name = self.diagnosis.scheduler_name
+        intended = self.diagnosis.similar
+        if not intended:
+            if read_log_steps := list(log_steps(evidence)):
+                yield from read_log_steps
+            else:
+                yield find_pods_step(f"Check that the scheduler {name} is installed and runs")
+        elif intended != DEFAULT_NAME:
             pods = evidence.snapshot.all(Pod).values()
-            is_unused = all(pod.spec.scheduler_name != found.similar for pod in pods)
-            doubt = Row(Label.UNSURE, f"whether {found.similar} is installed: no pod uses it")
-            edit = CorrectValue("schedulerName", found.scheduler_name, found.similar)
+            is_unused = all(pod.spec.scheduler_name != intended for pod in pods)
+            doubt = Row(Label.UNSURE, f"whether {intended} is installed: no pod uses it")
+            edit = CorrectValue("schedulerName", name, intended)
             notes = (doubt,) if is_unused else ()
-            yield edit_step(edit, evidence, *notes, result=f"{found.similar} tries the pod")
+            yield edit_step(edit, evidence, *notes, result=f"{intended} tries the pod")

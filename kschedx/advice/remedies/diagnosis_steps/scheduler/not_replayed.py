@@ -1,4 +1,10 @@
-"""The steps for a pod that was not replayed, because the input lacks nodes or fields."""
+"""The advice for a Pending pod whose scheduling kschedx could not replay (compute for itself).
+
+That happens if the input has no nodes, or is pasted text that omits fields. Such an input may still
+show a telling state, a `ShownState`: for example, that the pod has a scheduling gate, or that its
+claim names a missing StorageClass. The advice is then for that state, and otherwise it is what
+usually helps for the scheduler's recorded message.
+"""
 
 from collections.abc import Iterator
 
@@ -6,11 +12,8 @@ from kschedx.advice.edits.manual import ManualStep, reading_step
 from kschedx.advice.kubectl import checks
 from kschedx.advice.remedies.diagnosis_steps.common_steps import events_step
 from kschedx.advice.remedies.diagnosis_steps.scheduler.usual_steps import save_step, usual_steps
-from kschedx.advice.remedies.diagnosis_steps.storage.unbound import (
-    create_volume,
-    provisioner_step,
-    release_volume,
-)
+from kschedx.advice.remedies.diagnosis_steps.storage.provisioners import provisioner_step
+from kschedx.advice.remedies.diagnosis_steps.storage.unbound import create_volume, release_volume
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.diagnosis.explain.diagnoses.scheduler.not_replayed import (
@@ -41,45 +44,55 @@ from kschedx.model.snapshot import unknown_fields as unknown
 from kschedx.model.snapshot.snapshot import Snapshot
 
 
-def _advice(found: NotReplayed, evidence: Evidence) -> list[ManualStep]:
-    """Return the steps for the state that the input shows, and else the usual ones."""
-    shown = shown_state(evidence)
-    usual = list(usual_steps(evidence))
-    if shown is None:
-        pod = evidence.pod
-        snapshot = evidence.snapshot
-        is_bare = snapshot.unknown_fields_of(pod) and not (
-            found.reasons or events_of(snapshot, pod)
-        )
-        is_cut = not snapshot.unknown_fields_of(pod).isdisjoint((unknown.EVENTS, unknown.OWNERS))
-        return [events_step(evidence, "Add the pod's events")] if is_bare and is_cut else usual
-    steps = list(shown_steps(shown, evidence))
-    return steps if shown.reason else [*steps, *usual[:1]]
+def _untested_steps(diagnosis: NotReplayed, evidence: Evidence) -> list[ManualStep]:
+    """Return the steps for the state that the input shows, or else for the scheduler's message."""
+    state = shown_state(evidence)
+    steps_for_message = list(usual_steps(evidence))
+    if state is not None:
+        steps = list(shown_steps(state, evidence))
+        if not state.reason:  # the answer still opens with the scheduler's message
+            steps += steps_for_message[:1]
+        return steps
+
+    # A short paste, such as a line of `kubectl get pods`, gives nothing to go on.
+    pod = evidence.pod
+    unknown_fields = evidence.snapshot.unknown_fields_of(pod)
+    is_excerpt = unknown.EVENTS in unknown_fields or unknown.OWNERS in unknown_fields
+    if is_excerpt and not diagnosis.reasons and not events_of(evidence.snapshot, pod):
+        return [events_step(evidence, "Add the pod's events")]
+    return steps_for_message
 
 
-def nodes_not_read_steps(found: NodesNotRead, evidence: Evidence) -> Iterator[ManualStep]:
-    steps = _advice(found, evidence)
-    pods = ("pods", "-n", evidence.pod.namespace, "-o", "wide")
-    own = checks.get(*pods, look_for="the nodes that take your pods, and pods that can go")
-    if found.forbidden:  # a note of the report names the missing rights
-        yield from (step if " -n " in step.confirm else step.with_check(own) for step in steps)
-    else:
+def nodes_not_read_steps(diagnosis: NodesNotRead, evidence: Evidence) -> Iterator[ManualStep]:
+    """Yield the untested advice, and how to add the nodes to the input if the user may do so."""
+    steps = _untested_steps(diagnosis, evidence)
+    if not diagnosis.forbidden:
         yield from steps
         yield save_step(evidence.snapshot, needed_resources(evidence.pod, evidence.snapshot))
+        return
+
+    # The user may not list nodes, so offer only commands that stay within a namespace. A note of
+    # the report names the missing rights.
+    look_for = "the nodes that take your pods, and pods that can go"
+    list_pods = checks.get("pods", "-n", evidence.pod.namespace, "-o", "wide", look_for=look_for)
+    for step in steps:
+        is_namespaced = " -n " in step.confirm
+        yield step if is_namespaced else step.with_check(list_pods)
 
 
-def fields_not_read_steps(found: FieldsNotRead, evidence: Evidence) -> Iterator[ManualStep]:
-    yield from _advice(found, evidence)
+def fields_not_read_steps(diagnosis: FieldsNotRead, evidence: Evidence) -> Iterator[ManualStep]:
+    """Yield the untested advice, and how to save the objects with the fields that are missing."""
+    yield from _untested_steps(diagnosis, evidence)
     if evidence.gap is not None:
-        needed = evidence.gap.resources or needed_resources(evidence.pod, evidence.snapshot)
-        yield save_step(evidence.snapshot, needed)
+        resources = evidence.gap.resources or needed_resources(evidence.pod, evidence.snapshot)
+        yield save_step(evidence.snapshot, resources)
 
 
 # The steps for the states that an input shows without a replay.
 
 
 def shown_steps(state: ShownState, evidence: Evidence) -> Iterator[ManualStep]:
-    """Yield what a person can do about a state."""
+    """Yield what a person can do about a state of the pod, of a node or of a claim."""
     node = state.node
     match state.kind:
         case _ if state.claim is not None:
@@ -95,18 +108,20 @@ def shown_steps(state: ShownState, evidence: Evidence) -> Iterator[ManualStep]:
         case StateKind.GATED:
             yield reading_step(
                 "Look up its gates, and check the program that should remove them",
-                _field(evidence, "spec.schedulingGates"),
+                _show_field_command(evidence, "spec.schedulingGates"),
                 look_for="the domain in the name of each gate",
             )
-        case StateKind.UNTRIED:
+        case StateKind.UNTRIED:  # no scheduler has reported on the pod
             yield reading_step(
                 "Check the pod's schedulerName, and that a scheduler of this name runs",
-                _field(evidence, "spec.schedulerName"),
+                _show_field_command(evidence, "spec.schedulerName"),
                 look_for="another name than default-scheduler",
             )
         case StateKind.NODE_NOT_READY:
-            lacks = evidence.snapshot.unknown_fields_of(evidence.cluster.nodes[node].node)
-            check = checks.node_state(node) if unknown.TAINTS in lacks else checks.kubelet_log(node)
+            unknown_fields = evidence.snapshot.unknown_fields_of(evidence.cluster.nodes[node].node)
+            # If the input does not even show the node's taints, first look at the whole node.
+            is_excerpt = unknown.TAINTS in unknown_fields
+            check = checks.node_state(node) if is_excerpt else checks.kubelet_log(node)
             yield ManualStep(
                 f"Check the kubelet, the container runtime and the network plugin of {node}",
                 result="once it is repaired, the node becomes Ready",
@@ -124,7 +139,7 @@ def shown_steps(state: ShownState, evidence: Evidence) -> Iterator[ManualStep]:
                 reading_step(AGAINST_ANTI_AFFINITY), result="the pod may then get a node"
             )
             yield step.with_check(checks.get("nodes", look_for="a node that has joined since"))
-        case StateKind.NODES_IN_VAIN:
+        case StateKind.NODES_IN_VAIN:  # an autoscaler adds nodes, but the pod stays Pending
             step = reading_step("Find out why the new nodes do not take the pod, or go away again")
             yield step.with_check(
                 checks.get(
@@ -138,7 +153,8 @@ def shown_steps(state: ShownState, evidence: Evidence) -> Iterator[ManualStep]:
             )
 
 
-def _field(evidence: Evidence, path: str) -> str:
+def _show_field_command(evidence: Evidence, path: str) -> str:
+    """Return the command that prints one field of the pod, such as "spec.schedulerName"."""
     pod = evidence.pod
     return kubectl("get", "pod", pod.name, "-n", pod.namespace, "-o", f"jsonpath={{.{path}}}")
 
@@ -146,10 +162,10 @@ def _field(evidence: Evidence, path: str) -> str:
 def _claim_steps(
     state: ShownState, claim: PersistentVolumeClaim, evidence: Evidence
 ) -> Iterator[ManualStep]:
+    """Yield the steps for a claim that has no volume."""
     snapshot = evidence.snapshot
-    name = state.name
+    name = state.name  # of the claim's provisioner or of its StorageClass
     volumes = snapshot.all(PersistentVolume).values()
-    by_hand = _volume_steps(claim, evidence)
     match state.kind:
         case StateKind.WAITS_FOR_PROVISIONER:
             yield provisioner_step(
@@ -159,48 +175,54 @@ def _claim_steps(
             action = "Mark a StorageClass as the default, or name one in the claim"
             if snapshot.read(StorageClass) and not snapshot.all(StorageClass):
                 action = "Install a storage provisioner, and mark its StorageClass as the default"
-            step = _class_step(action, snapshot)
-            yield from [*by_hand, step] if volumes else [step, *by_hand]
+            class_step = _class_step(action, snapshot)
+            volume_steps = list(_volume_steps(claim, evidence))
+            # If the input has volumes, the user probably means to bind the claim to one of them.
+            yield from [*volume_steps, class_step] if volumes else [class_step, *volume_steps]
         case StateKind.NO_VOLUME:
-            yield from by_hand
+            yield from _volume_steps(claim, evidence)
         case StateKind.CLASS_MISSING:
             yield _class_step(
                 f"Create StorageClass {name}, or recreate the claim with one that exists", snapshot
             )
         case StateKind.CLASS_NOT_SHOWN:
+            # A claim can bind to a volume of the same class name even if no such class exists.
             if name in map(volume_class, volumes):
-                yield from by_hand
+                yield from _volume_steps(claim, evidence)
             yield _class_step(
                 f"Create StorageClass {name} or use another, if it does not exist", snapshot
             )
 
 
 def _class_step(action: str, snapshot: Snapshot) -> ManualStep:
-    is_shown = snapshot.all(StorageClass) or snapshot.read(StorageClass)
-    classes = "" if is_shown else kubectl("get", "sc")
-    step = reading_step(action, classes, look_for="the classes that exist, and the default")
+    """Return advice on StorageClasses, with a command that lists them unless the input has them."""
+    has_classes = snapshot.all(StorageClass) or snapshot.read(StorageClass)
+    command = "" if has_classes else kubectl("get", "sc")
+    step = reading_step(action, command, look_for="the classes that exist, and the default")
     return replace(step, result=GETS_VOLUME)
 
 
 def _volume_steps(claim: PersistentVolumeClaim, evidence: Evidence) -> Iterator[ManualStep]:
-    free = free_volumes(claim, evidence.snapshot)
-    if len(free) == 1 and (place := volume_place(free[0], evidence)):
+    """Yield the steps that give the claim an existing volume, or one that is made by hand."""
+    # A volume may seem to match, and yet differ in its node affinity or in a field not shown.
+    matching = free_volumes(claim, evidence.snapshot)
+    if len(matching) == 1 and (place := volume_place(matching[0], evidence)):
         yield reading_step(
-            f"Recreate volume {free[0].name} with the label of a real node, "
+            f"Recreate volume {matching[0].name} with the label of a real node, "
             f"if no node that the pod may use has {place}",
             kubectl("get", "nodes", "--show-labels"),
             look_for=place,
         )
-    if free:
+    if matching:
         yield reading_step(
-            f"Compare the claim with volume {free[0].name}",
+            f"Compare the claim with volume {matching[0].name}",
             kubectl("get", "pvc", claim.name, "-n", claim.namespace, "-o", "yaml"),
             look_for="its size, access modes and selector",
         )
         return
     for volume in evidence.snapshot.all(PersistentVolume).values():
-        alone = len(known_differences(claim, volume, evidence.snapshot)) == 1
-        if alone and volume.status.phase == "Released":
+        has_one_difference = len(known_differences(claim, volume, evidence.snapshot)) == 1
+        if has_one_difference and volume.status.phase == "Released":
             yield replace(
                 release_volume(volume), command="", changes=False, remedy=RemedyKind.CORRECT_VALUE
             )

@@ -1,4 +1,10 @@
-"""The advice that rests on the scheduler's recorded message, and the step to read more objects."""
+"""General advice from the scheduler's recorded message, for when no fix can be simulated.
+
+If the input lacks the nodes or some fields, kschedx only has a message such as "0/3 nodes are
+available: 3 Insufficient cpu". `usual_steps` gives what usually helps for each reason in it, from
+the table `USUAL`. `save_step` tells the user how to save the missing objects, to get a tested
+answer.
+"""
 
 import re
 from collections.abc import Iterator
@@ -39,24 +45,32 @@ def usual_steps(evidence: Evidence) -> Iterator[ManualStep]:
     recorded = evidence.recorded
     if recorded is None:
         return
-    steps: dict[str, ManualStep] = {}
     spec = evidence.pod.spec
-    selected = spec.node_selector and evidence.target_pools.access.selected
-    # Taints are checked before the selector, so the nodes of other pools count as tainted.
+    selector_matches_a_node = spec.node_selector and evidence.target_pools.access.selected
+    # The rank OWN_NODES marks a reason, such as too little cpu, on nodes that the pod is meant for.
     has_own_pool = (spec.node_selector or spec.required_nodes) and any(
         recorded.rank(reason) == OWN_NODES for reason in recorded.reasons
     )
+
+    step_by_action: dict[str, ManualStep] = {}
     for reason in recorded.by_weight:
         rank = recorded.rank(reason)
-        is_taint = rank == EXCLUDED and not re.search(SELECTOR_REASON, reason.text)
-        is_beside = steps and (rank == NOT_MEANT or (is_taint and has_own_pool))
-        is_met = steps and selected and re.search(SELECTOR_REASON, reason.text)
-        is_futile = re.search(CORDON_REASON, reason.text) and _fits_no_cordoned_node(evidence)
-        if is_beside or is_met or is_futile:
+        is_about_selector = re.search(SELECTOR_REASON, reason.text)
+        is_about_taint = rank == EXCLUDED and not is_about_selector
+        # The scheduler checks taints before the selector, so it reports the nodes of other pools as
+        # tainted, although the pod does not want them.
+        is_about_unwanted_nodes = (
+            rank == NOT_MEANT
+            or (is_about_taint and has_own_pool)
+            or (is_about_selector and selector_matches_a_node)
+        )
+        if is_about_unwanted_nodes and step_by_action:
+            continue  # a likelier reason has already given a step
+        if re.search(CORDON_REASON, reason.text) and _fits_no_cordoned_node(evidence):
             continue
-        if step := _step(reason.text, recorded, evidence):
-            steps.setdefault(step.action, step)
-    yield from list(steps.values())[:_MAX_STEPS]
+        if step := _step_for_reason(reason.text, recorded, evidence):
+            step_by_action.setdefault(step.action, step)
+    yield from list(step_by_action.values())[:_MAX_STEPS]
 
 
 def _fits_no_cordoned_node(evidence: Evidence) -> bool:
@@ -77,51 +91,65 @@ def _is_cordon(cause: Cause) -> bool:
     return isinstance(cause, NodeCordoned)
 
 
-def _step(reason: str, recorded: RecordedMessage, evidence: Evidence) -> ManualStep | None:
-    found = ((row, re.search(row.pattern, reason)) for row in USUAL)
-    usual, match = next((pair for pair in found if pair[1]), (None, None))
-    if usual is None or match is None:
+def _step_for_reason(
+    reason: str, recorded: RecordedMessage, evidence: Evidence
+) -> ManualStep | None:
+    """Return the usual advice for one reason in the message; None if the reason is unknown."""
+    for usual in USUAL:
+        if match := re.search(usual.pattern, reason):
+            break
+    else:
         return None
+    # A pod is "pinned" if it may use only one node, so that adding a node would not help.
     action = match.expand((recorded.is_pinned and usual.if_pinned) or usual.action)
     resource = reason.removeprefix("Insufficient ")
-    if "/" not in resource and resource in beyond_every_node(recorded, evidence):
+    is_extended_resource = "/" in resource  # such as nvidia.com/gpu, which has advice of its own
+    if not is_extended_resource and resource in beyond_every_node(recorded, evidence):
         action = (TOO_LARGE_IF_PINNED if recorded.is_pinned else TOO_LARGE).format(resource)
-    command = _command(usual.shows.split(), evidence)
+
+    command = _check_command(usual.shows.split(), evidence)
     step = reading_step(action, command, look_for=usual.look_for)
     if not command:
         step = step.with_check(checks.warnings("", "those of the nodes and of an autoscaler"))
-    if taint := match.groupdict().get("taint"):
-        step = replace(step, diff=toleration_diff(evidence, taint))
+    if taint_key := match.groupdict().get("taint"):
+        step = replace(step, diff=toleration_diff(evidence, taint_key))
     elif not usual.only_reads and evidence.attempt.pod.spec_requests.get(resource):
         step = with_lower_requests(step, {resource: None}, evidence)
     return step if usual.only_reads else replace(step, result="the pod may then get a node")
 
 
-def _command(words: list[str], evidence: Evidence) -> str:
-    """Return the command that shows more; empty if the input has its output."""
+def _check_command(arguments: list[str], evidence: Evidence) -> str:
+    """Return the kubectl command with these arguments, such as ["get", "pvc"], for the pod.
+
+    Return "" if kschedx does not know that kind, or if the command shows nodes that the input has.
+    """
     snapshot = evidence.snapshot
     pod = evidence.pod
-    kind = find_kind("".join(words[1:2]))
+    kind = find_kind(arguments[1] if len(arguments) > 1 else "")
     has_nodes = snapshot.all(Node) and unknown.TAINTS not in snapshot.unknown_fields_in(Node)
     if kind is None or (kind.type is Node and has_nodes):
         return ""
-    is_guessed = pod.key == f"default/{unknown.UNNAMED}"
-    is_placed = is_guessed or checks.EVERYWHERE in words
-    namespace = ("-n", pod.namespace) if kind.namespaced and not is_placed else ()
-    return kubectl(*words, *namespace)
+    # If the input does not name the pod, its namespace "default" is only a guess.
+    is_namespace_guessed = pod.key == f"default/{unknown.UNNAMED}"
+    if kind.namespaced and not is_namespace_guessed and checks.EVERYWHERE not in arguments:
+        return kubectl(*arguments, "-n", pod.namespace)
+    return kubectl(*arguments)
 
 
 def save_step(snapshot: Snapshot, resources: str = "nodes,pods") -> ManualStep:
-    """Return the step that adds missing objects to the input, and replaces the incomplete ones."""
-    listed = resources.split(",")
-    partial = {kind for kind, _ in snapshot.unknown}
-    names = (
-        (*kind.short, kind.plural)
-        for kind in ALL
-        if kind.type_if_loaded in partial and not kind.custom
-    )
-    resources = ",".join((*listed, *(name[0] for name in names if set(name).isdisjoint(listed))))
+    """Return the advice to save these resources with `kubectl get`, and to add them to the input.
+
+    The command also lists each built-in kind of which the input has an incomplete object.
+    """
+    requested = resources.split(",")
+    incomplete_types = {object_type for object_type, _ in snapshot.unknown}
+    to_save = list(requested)
+    for kind in ALL:
+        if kind.type_if_loaded in incomplete_types and not kind.custom:
+            names = (*kind.short, kind.plural)
+            if set(names).isdisjoint(requested):
+                to_save.append(names[0])
     action = (
         "Save the missing objects, and read them with another -f more.json, for a tested answer"
     )
-    return saving_step(action, resources)
+    return saving_step(action, ",".join(to_save))

@@ -1,4 +1,9 @@
-"""The fixes for a pod that Volcano does not place because of its queue or its gang."""
+"""The advice for a pod that the Volcano scheduler does not place because of its queue or gang.
+
+A gang is a PodGroup whose pods must start together. `gang_waits_steps` is for a question about one
+of its pods, and `gang_step` for a question about the whole group. Both give manual steps: advice
+that kschedx cannot test in a simulation.
+"""
 
 from collections.abc import Iterator
 
@@ -18,12 +23,13 @@ from kschedx.model.api.volcano import PodGroup
 from kschedx.model.cluster.printed_commands import delete_command, kschedx, kubectl
 
 
-def gang_waits_steps(found: GangWaits, evidence: Evidence) -> Iterator[ManualStep]:
-    if evidence.snapshot.get(PodGroup, found.group) is not None:
-        yield reading_step("Ask about the whole gang", kschedx("why", f"pg/{found.group}"))
-    elif found.group:
-        action = f"Create PodGroup {found.group}, or correct its name in the pod"
-        diff = new_object("PodGroup", found.group, {"minMember": "NUMBER_OF_PODS"})
+def gang_waits_steps(diagnosis: GangWaits, evidence: Evidence) -> Iterator[ManualStep]:
+    """Yield the advice to ask about the pod's PodGroup, or to provide a missing one."""
+    if evidence.snapshot.get(PodGroup, diagnosis.group) is not None:
+        yield reading_step("Ask about the whole gang", kschedx("why", f"pg/{diagnosis.group}"))
+    elif diagnosis.group:
+        action = f"Create PodGroup {diagnosis.group}, or correct its name in the pod"
+        diff = new_object("PodGroup", diagnosis.group, {"minMember": "NUMBER_OF_PODS"})
         yield ManualStep(
             action, result="Volcano tries the pod", remedy=RemedyKind.CREATE_MISSING, diff=diff
         ).with_check(
@@ -35,14 +41,20 @@ def gang_waits_steps(found: GangWaits, evidence: Evidence) -> Iterator[ManualSte
             )
         )
     else:
+        # Volcano's controller creates a PodGroup for a pod that names none.
         yield find_pods_step("Check that Volcano's controller runs")
 
 
 def gang_step(group: GroupExplanation) -> ManualStep | None:
-    """Return the advice for a group that waits for terminating pods or for Volcano, or None."""
+    """Return the advice for a PodGroup that waits for terminating pods or for Volcano itself.
+
+    Return None if the group waits for neither.
+    """
+    # A lead is a fault behind the group's state, such as a broken scheduler.
     if repairs := [step for lead in group.leads for step in lead_steps(lead)]:
         return repairs[0]
     if group.is_refused:
+        # In the simulation, Volcano evicts pods for the group. The real Volcano does not.
         return ManualStep(
             f"Move or delete {group.name_pods(group.evicted)}",
             (
@@ -61,6 +73,8 @@ def gang_step(group: GroupExplanation) -> ManualStep | None:
             )
         )
     if group.stalled:
+        # Volcano should have acted minutes ago. Its scheduler admits a group and places the pods,
+        # and in between its controller has to create them.
         is_admitted = group.state is GroupState.ADMITTED and not group.is_held
         name = "volcano-controllers" if is_admitted else "volcano-scheduler"
         command = kubectl("logs", f"deployment/{name}", "-n", "volcano-system")
@@ -69,6 +83,7 @@ def gang_step(group: GroupExplanation) -> ManualStep | None:
             command,
             look_for="lines that name the job",
         )
+    # `leaving` has the terminating pods in the group's way, and `overdue` those that are late.
     if not group.overdue:
         return advise_waiting("Wait until those pods have terminated") if group.leaving else None
     namespace, _, name = group.overdue[0].partition("/")

@@ -1,4 +1,9 @@
-"""What the proposers for storage share."""
+"""The base class and the steps that the fixes for PersistentVolumeClaims share.
+
+A `Proposer` suggests the fixes for one type of diagnosis, such as "the claim's StorageClass does
+not exist". The steps here recreate a claim: with another class if it is still unbound, or empty as
+a last resort. A claim is given as "namespace/name".
+"""
 
 from typing import ClassVar, Final
 
@@ -28,6 +33,11 @@ REMOVAL_LOSES_DATA: Final = Row(Label.HARM, "the data of a removed volume is los
 
 
 class ClaimProposer(Proposer):
+    """The base class for diagnoses about one claim that the pod cannot use on any node.
+
+    A new node would not help such a pod, so by default adding one is not offered.
+    """
+
     diagnosis: ClaimDiagnosis
 
     useless: ClassVar[tuple[type[Edit], ...]] = (AddNode,)
@@ -35,9 +45,8 @@ class ClaimProposer(Proposer):
     @property
     def describe(self) -> str:
         """The command that shows the claim with its events."""
-        return kubectl(
-            "describe", "pvc", self.diagnosis.name, "-n", self.diagnosis.claim.partition("/")[0]
-        )
+        namespace = self.diagnosis.claim.partition("/")[0]
+        return kubectl("describe", "pvc", self.diagnosis.name, "-n", namespace)
 
     def claim_events_step(self, action: str) -> ManualStep:
         """Return advice that changes nothing, with the command that shows the claim's events."""
@@ -47,25 +56,29 @@ class ClaimProposer(Proposer):
 def class_step(action: str, claim: str, storage_class: str, evidence: Evidence) -> ManualStep:
     """Return the advice to give an unbound claim another class, with the command that does so."""
     edit = ProvideClaim.of(claim, storage_class, evidence.cluster)
+    # A claim's class is immutable, so a claim that already has one must be recreated.
     notes = (NO_DATA_YET,) if edit.former else ()
     step = ManualStep(action, notes, result=GETS_VOLUME, remedy=RemedyKind.CREATE_MISSING)
-    return (
-        with_command(step, edit, evidence)
-        if evidence.exists
-        else step.with_check(checks.manifest("storageclass", storage_class, "its parameters"))
-    )
+    if evidence.exists:
+        return with_command(step, edit, evidence)
+    # The pod is not in the cluster yet, so there is nothing for a command to change.
+    return step.with_check(checks.manifest("storageclass", storage_class, "its parameters"))
 
 
 def start_empty(claim: str, evidence: Evidence, *notes: Row) -> ManualStep:
-    """Return the advice to recreate a claim. That loses its data, so it has no command to copy."""
+    """Return the advice to delete a claim, and to start again with an empty volume.
+
+    That loses the data, so the step has no command that a user could paste.
+    """
     pod = evidence.pod
-    item = evidence.snapshot.get(PersistentVolumeClaim, claim)
-    has_owner = bool(item and item.metadata.controller and pod.metadata.controller)
+    claim_object = evidence.snapshot.get(PersistentVolumeClaim, claim)
+    has_owner = bool(claim_object and claim_object.metadata.controller and pod.metadata.controller)
+    # A controller creates such a claim again, together with the next pod.
     is_recreated = has_owner or is_from_template(claim, evidence)
-    then = "then the pod" if is_recreated else "create it again"
+    next_action = "then the pod" if is_recreated else "create it again"
     harm = Row(Label.HARM, "its data is lost, unless a backup or another replica has it")
     return ManualStep(
-        f"Delete the claim {evidence.name(claim)} and {then}, as a last resort",
+        f"Delete the claim {evidence.name(claim)} and {next_action}, as a last resort",
         (harm, _replicas_row(evidence), *notes),
         loses_data=True,
         result="the pod gets a new, empty volume",
@@ -74,18 +87,17 @@ def start_empty(claim: str, evidence: Evidence, *notes: Row) -> ManualStep:
 
 
 def _replicas_row(evidence: Evidence) -> Row:
-    """Return how many replicas are Ready, and so may have a copy of the data."""
+    """Return a row on how many other replicas are Ready, and so may have a copy of the data."""
     pod = evidence.pod
     if (owner := pod.metadata.controller) is None:
         return Row(Label.HARM, "the pod has no other replica")
-    ready = sum(
-        bool(view.pod.reports_ready)
-        for views in evidence.cluster.pods_in_namespace(pod.namespace).values()
-        for view in views
-        if view.pod.metadata.controller == owner and not view.terminating
-    )
+    ready_count = 0
+    for pod_views in evidence.cluster.pods_in_namespace(pod.namespace).values():
+        for view in pod_views:
+            if view.pod.metadata.controller == owner and not view.terminating:
+                ready_count += bool(view.pod.reports_ready)
     workload = evidence.workload_of(pod)
-    if not ready:
+    if not ready_count:
         return Row(Label.HARM, f"no other pod of {workload} is Ready")
-    others = format_count(ready, "other pod")
-    return Row(Label.NOTE, f"{others} of {workload} {inflect(ready, 'is', 'are')} Ready")
+    other_pods = format_count(ready_count, "other pod")
+    return Row(Label.NOTE, f"{other_pods} of {workload} {inflect(ready_count, 'is', 'are')} Ready")

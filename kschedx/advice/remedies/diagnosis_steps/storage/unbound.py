@@ -1,27 +1,31 @@
-"""The fixes for a claim that gets no volume."""
+"""The fixes for a PersistentVolumeClaim that gets no volume because of its StorageClass.
 
-from collections.abc import Iterator, Mapping, Sequence
+For example, the claim's class does not exist, or has no provisioner while no existing volume
+matches the claim. Each `Proposer` class serves one type of diagnosis. It suggests edits, which a
+simulation then tests, and manual steps, which cannot be simulated. Words in capitals in commands
+and diffs are placeholders for the user to fill in.
+"""
+
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 from kschedx.advice.edits.claims import CorrectSelector, LabelVolume, ProvideClaim
-from kschedx.advice.edits.cloud_pools import with_cloud_commands
 from kschedx.advice.edits.corrections import CorrectStorageClass
 from kschedx.advice.edits.edit import Edits, Wording
-from kschedx.advice.edits.manual import NO_FIX, ManualStep, reading_step
+from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.kubectl import checks
-from kschedx.advice.kubectl.checks import Check
-from kschedx.advice.kubectl.diffs import Diff, diff_of, field_diff
+from kschedx.advice.kubectl.diffs import diff_of, field_diff
 from kschedx.advice.kubectl.recreation import copy_class_command
 from kschedx.advice.remedies.diagnosis_steps.common_steps import with_command
 from kschedx.advice.remedies.diagnosis_steps.proposer import Proposer
 from kschedx.advice.remedies.diagnosis_steps.storage.claims import (
-    REMOVAL_LOSES_DATA,
     ClaimProposer,
     class_step,
 )
+from kschedx.advice.remedies.diagnosis_steps.storage.provisioners import install_driver
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
-from kschedx.base.similar import near_names, nearest_first
+from kschedx.base.similar import near_names
 from kschedx.base.words import capitalized, join_few_names, noun_and_names
 from kschedx.diagnosis.explain.diagnoses.nodes.labels import correction_of, unmet_labels
 from kschedx.diagnosis.explain.diagnoses.nodes.near_labels import label_values
@@ -45,22 +49,13 @@ from kschedx.diagnosis.explain.diagnoses.storage.matching import (
     nearest_volumes,
 )
 from kschedx.diagnosis.explain.diagnoses.storage.provisioners import (
-    ProvisionerAbsent,
-    ProvisioningFailed,
-    VolumeNotCreated,
     free_volume,
-    is_installed,
-    provisioning_failure,
-    zone_without_node,
-    zones_with_nodes,
 )
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.api.event import Event
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import (
     WAIT_FOR_FIRST_CONSUMER,
-    CSIDriver,
     PersistentVolume,
     PersistentVolumeClaim,
     StorageClass,
@@ -72,7 +67,6 @@ from kschedx.model.cluster.claims import (
     volume_node_affinity,
 )
 from kschedx.model.cluster.names import topology_word
-from kschedx.model.cluster.needs import NeedKind
 from kschedx.model.cluster.placement import HOSTNAME
 from kschedx.model.cluster.printed_commands import create_command, kubectl
 from kschedx.model.cluster.storage_classes import (
@@ -81,16 +75,8 @@ from kschedx.model.cluster.storage_classes import (
     classes_by_use,
     default_turned_off,
     driver_of,
-    is_registered,
     is_static,
 )
-from kschedx.model.ecosystem.actors import known_actor
-from kschedx.model.ecosystem.clouds import DRIVER_ADD_ONS, cloud_of
-from kschedx.model.ecosystem.event_phrases import Meaning
-from kschedx.model.ecosystem.node_kinds import MANAGED_LABELS
-from kschedx.model.ecosystem.start_failures import PROVISIONING_ADVICE
-from kschedx.model.ecosystem.storage_drivers import BUILT_IN_SUCCESSORS
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.engine.causes.claims import NoVolumeToBind, TopologyNotAllowed
 
@@ -98,19 +84,24 @@ from kschedx.replay.engine.causes.claims import NoVolumeToBind, TopologyNotAllow
 
 
 class ClassProposer(ClaimProposer):
+    """The base class for diagnoses whose usual fix is to give a claim an existing StorageClass."""
+
     diagnosis: ClassDiagnosis
 
     def allows(self, edits: Edits) -> bool:
+        """Also veto having a volume created by a class whose provisioner is not installed."""
         classes = (e.storage_class for e in edits if isinstance(e, ProvideClaim) and not e.volume)
-        return super().allows(edits) and all(
-            name in self.diagnosis.usable_classes for name in classes
-        )
+        are_usable = all(name in self.diagnosis.usable_classes for name in classes)
+        return super().allows(edits) and are_usable
 
     def edits(self, evidence: Evidence) -> Iterator[Edits]:
         return label_existing_volume(self.diagnosis.item(evidence), evidence)
 
     def unreplayed_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        """Yield the edits as steps, if the pod only stands in for a claim that no pod uses."""
+        """Yield the edits as manual steps, if the user asks about a claim that no pod uses.
+
+        kschedx diagnoses such a claim with a made-up pod, and simulates no edits for that pod.
+        """
         pod = evidence.pod
         cluster = evidence.cluster
         if evidence.planned or pod.key in evidence.snapshot.all(Pod):
@@ -124,12 +115,16 @@ class ClassProposer(ClaimProposer):
 
     def provide_storage(self, evidence: Evidence) -> Iterator[ManualStep]:
         """Yield advice to install the CSI driver of an existing class, if no class is usable."""
-        if absent := self.diagnosis.without_driver(evidence.snapshot):
-            step = install_driver(driver_of(absent, evidence.snapshot), evidence)
+        if storage_class := self.diagnosis.without_driver(evidence.snapshot):
+            step = install_driver(driver_of(storage_class, evidence.snapshot), evidence)
             yield replace(step, result="the cluster can create volumes") if step.changes else step
 
     def is_replayable(self, snapshot: Snapshot) -> bool:
-        """Return whether kschedx can simulate giving the claim an existing StorageClass."""
+        """Return whether kschedx can simulate giving the claim an existing StorageClass.
+
+        That needs a class with WaitForFirstConsumer. With Immediate binding, the scheduler rejects
+        the pod until the provisioner has created the volume.
+        """
         classes = (snapshot.all(StorageClass)[name] for name in self.diagnosis.usable_classes)
         return any(
             storage_class.volume_binding_mode == WAIT_FOR_FIRST_CONSUMER
@@ -137,190 +132,224 @@ class ClassProposer(ClaimProposer):
         )
 
 
-_DEFAULT: Final = "storageclass.kubernetes.io/is-default-class"
+_DEFAULT_CLASS_ANNOTATION: Final = "storageclass.kubernetes.io/is-default-class"
 
 
 class NoDefaultClassProposer(ClassProposer):
+    """The fixes for a claim that names no StorageClass, in a cluster without a default class."""
+
     diagnosis: NoDefaultClass
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        found = self.diagnosis
         snapshot = evidence.snapshot
-        if found.default_class:
+        if self.diagnosis.default_class:
+            return  # there is a default by now, which is only not assigned to the claim yet
+        claim = self.diagnosis.item(evidence)
+        yield from use_existing_volume(claim, evidence)
+        if not can_be_provisioned(claim):
+            yield volume_for_selector(claim)
             return
-        yield from use_existing_volume(found.item(evidence), evidence)
-        if not can_be_provisioned(found.item(evidence)):
-            yield volume_for_selector(found.item(evidence))
-            return
-        drivers = list(self.provide_storage(evidence))
-        yield from drivers
-        dynamic = [c.name for c in classes_by_use(snapshot) if not is_static(c)]
-        if names := found.usable_classes or dynamic:
+
+        driver_steps = list(self.provide_storage(evidence))
+        yield from driver_steps
+        dynamic_classes = [c.name for c in classes_by_use(snapshot) if not is_static(c)]
+        if names := self.diagnosis.usable_classes or dynamic_classes:
             yield ManualStep(
                 f"Mark StorageClass {names[0]} as the default",
-                command=kubectl("annotate", "sc", names[0], f"{_DEFAULT}=true", "--overwrite"),
+                command=kubectl(
+                    "annotate", "sc", names[0], f"{_DEFAULT_CLASS_ANNOTATION}=true", "--overwrite"
+                ),
                 result="this claim gets that class, as do all others that name none",
                 remedy=RemedyKind.CREATE_MISSING,
-                follows=bool(drivers),
+                follows=bool(driver_steps),  # it is needed as well as the driver
             )
             return
         action = "Install a storage provisioner, and mark its StorageClass as the default"
-        # Where volumes are made by hand, nobody has forgotten a provisioner.
+        # If volumes exist without any provisioner, the cluster may make them by hand on purpose.
         is_guess = bool(snapshot.all(PersistentVolume))
         install = ManualStep(action, result=GETS_VOLUME, is_guess=is_guess)
         yield install.with_check(checks.storage_drivers())
-        yield create_volume(found.item(evidence))
+        yield create_volume(claim)
 
 
 class ClassMissingProposer(ClassProposer):
+    """The fixes for a claim that names a StorageClass which does not exist."""
+
     diagnosis: ClassMissing
 
     def edits(self, evidence: Evidence) -> Iterator[Edits]:
         yield from super().edits(evidence)
         if not can_be_provisioned(self.diagnosis.item(evidence)):
             return
-        if other := class_in_place_of(self.diagnosis.storage_class, evidence.snapshot):
-            yield (ProvideClaim.of(self.diagnosis.claim, other, evidence.cluster),)
+        if substitute := class_in_place_of(self.diagnosis.storage_class, evidence.snapshot):
+            yield (ProvideClaim.of(self.diagnosis.claim, substitute, evidence.cluster),)
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        found = self.diagnosis
-        yield from use_existing_volume(found.item(evidence), evidence)
+        claim = self.diagnosis.item(evidence)
+        missing_class = self.diagnosis.storage_class
+        yield from use_existing_volume(claim, evidence)
         yield from self.unreplayed_steps(evidence)
-        if not can_be_provisioned(found.item(evidence)):
-            yield volume_for_selector(found.item(evidence))
+        if not can_be_provisioned(claim):
+            yield volume_for_selector(claim)
             return
-        if other := class_in_place_of(found.storage_class, evidence.snapshot):
-            action = f"Create StorageClass {found.storage_class} as a copy of {other}"
-            command = copy_class_command(other, found.storage_class)
+        if substitute := class_in_place_of(missing_class, evidence.snapshot):
+            action = f"Create StorageClass {missing_class} as a copy of {substitute}"
+            command = copy_class_command(substitute, missing_class)
             yield ManualStep(
                 action, command=command, result=GETS_VOLUME, remedy=RemedyKind.CREATE_MISSING
             )
             return
-        drivers = list(self.provide_storage(evidence))
-        yield from drivers
-        manifest = {"apiVersion": "storage.k8s.io/v1", "kind": StorageClass.kind_name}
-        own = {"metadata": {"name": found.storage_class}, "provisioner": "PROVISIONER"}
+
+        # No existing class is usable.
+        driver_steps = list(self.provide_storage(evidence))
+        yield from driver_steps
+        manifest = {
+            "apiVersion": "storage.k8s.io/v1",
+            "kind": StorageClass.kind_name,
+            "metadata": {"name": missing_class},
+            "provisioner": "PROVISIONER",
+            "volumeBindingMode": "WaitForFirstConsumer",
+        }
         yield ManualStep(
-            f"Create StorageClass {found.storage_class} with a provisioner that "
-            "runs in the cluster",
-            command=create_command(manifest | own | {"volumeBindingMode": "WaitForFirstConsumer"}),
+            f"Create StorageClass {missing_class} with a provisioner that runs in the cluster",
+            command=create_command(manifest),
             result=GETS_VOLUME,
             remedy=RemedyKind.CREATE_MISSING,
-            follows=bool(drivers),
+            follows=bool(driver_steps),  # it is needed as well as the driver
         ).with_check(checks.storage_drivers("PROVISIONER: the name of a driver"))
-        yield create_volume(found.item(evidence))
+        yield create_volume(claim)
 
 
 class ClassTopologyProposer(Proposer):
+    """The fixes for a StorageClass whose allowedTopologies exclude the nodes that suit the pod."""
+
     diagnosis: ClassTopology
 
     def edits(self, evidence: Evidence) -> Iterator[Edits]:
-        item = evidence.snapshot.get(StorageClass, self.diagnosis.storage_class)
-        terms = item.allowed_topologies if item is not None else ()
-        for rule in (rule for term in terms for rule in term.match_label_expressions):
-            found = label_values(rule.key, evidence)
-            noun = topology_word(rule.key)
-            if not found.isdisjoint(rule.values):
-                continue
-            for wrong in rule.values:
-                for right in near_names(wrong, found)[:1]:
-                    yield (CorrectStorageClass(self.diagnosis.storage_class, noun, wrong, right),)
+        """Propose correcting a value of allowedTopologies, such as a zone, that no node has."""
+        class_name = self.diagnosis.storage_class
+        storage_class = evidence.snapshot.get(StorageClass, class_name)
+        if storage_class is None:
+            return
+        for term in storage_class.allowed_topologies:
+            for rule in term.match_label_expressions:
+                node_values = label_values(rule.key, evidence)
+                if not node_values.isdisjoint(rule.values):
+                    continue
+                noun = topology_word(rule.key)
+                for wrong in rule.values:
+                    if similar := near_names(wrong, node_values):
+                        yield (CorrectStorageClass(class_name, noun, wrong, similar[0]),)
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         if any(self.edits(evidence)):
             return
-        excluded = decisive_volume_problems(evidence, TopologyNotAllowed).values()
-        pairs = (label.partition("=") for label in next(iter(excluded)).has)
-        rules = [{"key": key, "values": [value]} for key, _, value in pairs if value]
+        # Suggest a term that allows the first excluded node. `has` lists its labels as "key=value".
+        causes = decisive_volume_problems(evidence, TopologyNotAllowed).values()
+        rules = []
+        for label in next(iter(causes)).has:
+            key, _, value = label.partition("=")
+            if value:
+                rules.append({"key": key, "values": [value]})
         term = {"matchLabelExpressions": rules or [{"key": "LABEL", "values": ["VALUE"]}]}
-        owner = f"StorageClass {self.diagnosis.storage_class}"
+        title = f"StorageClass {self.diagnosis.storage_class}"
         yield ManualStep(
-            (
-                f"Recreate StorageClass {self.diagnosis.storage_class} with allowedTopologies "
-                "that include a usable node"
-            ),
+            f"Recreate {title} with allowedTopologies that include a usable node",
             result=f"{GETS_VOLUME}, and existing volumes stay as they are",
             remedy=RemedyKind.RELAX_RULE,
-            diff=diff_of(owner, {"allowedTopologies": []}, {"allowedTopologies": [term]}),
+            diff=diff_of(title, {"allowedTopologies": []}, {"allowedTopologies": [term]}),
         )
 
 
 class NoMatchingVolumeProposer(ClassProposer):
+    """The fixes for a claim that no provisioner serves, and that no existing volume matches."""
+
     diagnosis: NoMatchingVolume
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        found = self.diagnosis
-        claim = found.item(evidence)
+        diagnosis = self.diagnosis
+        claim = diagnosis.item(evidence)
         snapshot = evidence.snapshot
-        if found.binds_soon(evidence) or not snapshot.read(PersistentVolume):
+        if diagnosis.binds_soon(evidence) or not snapshot.read(PersistentVolume):
             yield self.claim_events_step("Read the claim's events, if it stays unbound")
             return
-        yield from (*self.unreplayed_steps(evidence), *use_existing_volume(claim, evidence))
-        if named := claim.spec.volume_name:
-            verb = "Create" if snapshot.get(PersistentVolume, named) is None else "Correct"
-            yield ManualStep(
-                f"{verb} PersistentVolume {named}, or recreate the claim without volumeName",
-                (Row(Label.HARM, f"without volumeName, the pod lacks the data of {named}"),),
-                confirm=self.describe,
-                look_for="why the binding fails",
-                diff=field_diff(
-                    f"PersistentVolumeClaim {found.name}", "spec.volumeName", named, None
-                ),
-                result=GETS_VOLUME,
-                remedy=RemedyKind.CREATE_MISSING,
-            )
+        yield from self.unreplayed_steps(evidence)
+        yield from use_existing_volume(claim, evidence)
+        if claim.spec.volume_name:
+            yield self._named_volume_step(claim.spec.volume_name, snapshot)
             return
-        alone = nodes_lacking_only_a_volume(evidence) if evidence.attempt.traces else []
-        create = create_volume(claim, alone)
-        if others := self._other_claims(evidence):
-            also = Row(Label.NOTE, f"do the same for its {noun_and_names('claim', others)}")
-            create = replace(create, notes=(also,))
+
+        # There are no traces if the scheduler rejects the pod before it looks at any node.
+        nodes = nodes_lacking_only_a_volume(evidence) if evidence.attempt.traces else []
+        create_step = create_volume(claim, nodes)
+        if other_claims := self._other_claims(evidence):
+            note = Row(Label.NOTE, f"do the same for its {noun_and_names('claim', other_claims)}")
+            create_step = replace(create_step, notes=(note,))
+        # `storageClassName: ""` turns the default class off, which is often a mistake. If it is in
+        # a StatefulSet's volumeClaimTemplates, one new volume would serve only one replica.
         is_mistake = bool(default_turned_off(claim, snapshot))
-        # One volume would serve only one replica.
-        if not (is_mistake and is_from_template(found.claim, evidence)):
-            yield replace(create, is_guess=is_mistake)
-        has_class = snapshot.get(StorageClass, found.storage_class) is not None
-        if can_be_provisioned(claim) and (has_class or not self.is_replayable(snapshot)):
-            for name in found.usable_classes[:1]:
-                action = f"Recreate the claim with StorageClass {name}, which has a provisioner"
-                yield class_step(action, found.claim, name, evidence)
+        if not (is_mistake and is_from_template(diagnosis.claim, evidence)):
+            yield replace(create_step, is_guess=is_mistake)
+
+        has_class = snapshot.get(StorageClass, diagnosis.storage_class) is not None
+        suggests_class = can_be_provisioned(claim) and (
+            has_class or not self.is_replayable(snapshot)
+        )
+        if suggests_class and diagnosis.usable_classes:
+            name = diagnosis.usable_classes[0]
+            action = f"Recreate the claim with StorageClass {name}, which has a provisioner"
+            yield class_step(action, diagnosis.claim, name, evidence)
+
+    def _named_volume_step(self, volume: str, snapshot: Snapshot) -> ManualStep:
+        """Return the advice for a claim that asks for one particular volume in spec.volumeName."""
+        verb = "Create" if snapshot.get(PersistentVolume, volume) is None else "Correct"
+        claim_title = f"PersistentVolumeClaim {self.diagnosis.name}"
+        return ManualStep(
+            f"{verb} PersistentVolume {volume}, or recreate the claim without volumeName",
+            (Row(Label.HARM, f"without volumeName, the pod lacks the data of {volume}"),),
+            confirm=self.describe,
+            look_for="why the binding fails",
+            diff=field_diff(claim_title, "spec.volumeName", volume, None),
+            result=GETS_VOLUME,
+            remedy=RemedyKind.CREATE_MISSING,
+        )
 
     def _other_claims(self, evidence: Evidence) -> list[str]:
         """Return the names of the pod's other claims of this class that find no volume either."""
         snapshot = evidence.snapshot
-        return [
-            claim.name
-            for _, claim in claims_of(evidence.pod, snapshot)
-            if key_of(claim) != self.diagnosis.claim
-            and storage_class_name(claim) == self.diagnosis.storage_class
-            and not claim.spec.volume_name
-            and not free_volume(claim, snapshot)
-        ]
+        names = []
+        for _, claim in claims_of(evidence.pod, snapshot):
+            if key_of(claim) == self.diagnosis.claim or claim.spec.volume_name:
+                continue
+            has_same_class = storage_class_name(claim) == self.diagnosis.storage_class
+            if has_same_class and not free_volume(claim, snapshot):
+                names.append(claim.name)
+        return names
 
 
 # The fixes that give a claim an existing volume, or a new one made by hand.
 
 
 def almost_matching(claim: PersistentVolumeClaim, evidence: Evidence) -> PersistentVolume | None:
-    """Return an unused volume that almost matches the claim.
+    """Return an unused volume that almost matches the claim; None if there is none.
 
     The volume must have exactly one problem: it lacks labels, has another StorageClass, or is
     Released. It must be in reach of a node that could take the pod, and match no other claim that
     waits.
     """
     snapshot = evidence.snapshot
-    nodes = evidence.cluster.nodes
-    usable = [nodes[name] for name in nodes_lacking_only_a_volume(evidence)]
-    waiting = [c for c in snapshot.all(PersistentVolumeClaim).values() if c.status.phase != "Bound"]
-    for volume, found in nearest_volumes(claim, snapshot):
+    usable_nodes = [evidence.cluster.nodes[name] for name in nodes_lacking_only_a_volume(evidence)]
+    all_claims = snapshot.all(PersistentVolumeClaim).values()
+    unbound_claims = [other for other in all_claims if other.status.phase != "Bound"]
+    for volume, differences in nearest_volumes(claim, snapshot):
         if claim.spec.volume_name not in ("", volume.name) or volume.status.phase == "Bound":
             continue
-        terms = volume_node_affinity(volume)
-        if len(found) != 1 or not any(
-            satisfies_volume_affinity(terms, node.labels) for node in usable
-        ):
+        if len(differences) != 1:
             continue
-        competitors = (other for other in waiting if other.spec.volume_name in ("", volume.name))
+        terms = volume_node_affinity(volume)
+        if not any(satisfies_volume_affinity(terms, node.labels) for node in usable_nodes):
+            continue
+        competitors = (c for c in unbound_claims if c.spec.volume_name in ("", volume.name))
         if any(not mismatch(competitor, volume) for competitor in competitors):
             continue
         is_of_other_class = volume_class(volume) != storage_class_name(claim)
@@ -332,20 +361,23 @@ def almost_matching(claim: PersistentVolumeClaim, evidence: Evidence) -> Persist
 def label_existing_volume(claim: PersistentVolumeClaim, evidence: Evidence) -> Iterator[Edits]:
     """Yield the edit that makes an unused volume match, if only its labels do not.
 
-    The claim is at fault if other volumes have this one's spelling, and none has the claim's.
+    The edit usually labels the volume. It corrects the claim's selector instead if the typo seems
+    to be there: several volumes spell the label as this volume does, and none as the claim does.
     """
     volume = almost_matching(claim, evidence)
     if volume is None or not (labels := labels_to_add(claim, volume)):
         return
     edit = LabelVolume(key_of(claim), volume.name, labels)
-    first, *more = unmet_labels(claim.spec.selector, volume.labels)
+
+    selector = claim.spec.selector
+    unmet, *further_unmet = unmet_labels(selector, volume.labels)
     volumes = evidence.snapshot.all(PersistentVolume).values()
-    meant = correction_of(first, [volume]) and correction_of(first, volumes)
-    if meant and not more and claim.spec.selector and first.key in claim.spec.selector.match_labels:
-        value = meant.value or first.values[0]
-        has = [candidate for candidate in volumes if candidate.labels.get(meant.key) == value]
-        if volume in has and has[1:]:
-            edit = CorrectSelector(edit.claim, volume.name, (f"{meant.key}={value}",), first.key)
+    typo = correction_of(unmet, [volume]) and correction_of(unmet, volumes)
+    if typo and not further_unmet and selector and unmet.key in selector.match_labels:
+        value = typo.value or unmet.values[0]  # the typo has no value if only the key is wrong
+        with_label = [other for other in volumes if other.labels.get(typo.key) == value]
+        if volume in with_label and len(with_label) > 1:
+            edit = CorrectSelector(edit.claim, volume.name, (f"{typo.key}={value}",), unmet.key)
     yield (edit,)
 
 
@@ -377,39 +409,50 @@ def release_volume(volume: PersistentVolume) -> ManualStep:
 
 def nodes_lacking_only_a_volume(evidence: Evidence) -> list[str]:
     """Return the nodes that have no known objection to the pod, once its claim has a volume."""
-    if evidence.attempt.traces:
-        by_node = evidence.causes.by_node.items()
-        lacking = (n for n, causes in by_node if all(isinstance(c, NoVolumeToBind) for c in causes))
-        return list(dict.fromkeys((*evidence.attempt.feasible, *lacking)))
+    if evidence.attempt.traces:  # the scheduler has looked at each node
+        nodes = list(evidence.attempt.feasible)
+        for node, causes in evidence.causes.by_node.items():
+            if all(isinstance(cause, NoVolumeToBind) for cause in causes):
+                nodes.append(node)
+        return list(dict.fromkeys(nodes))
+    # The scheduler rejects the pod before it looks at any node. `also_blocked` says what else would
+    # keep the pod off the nodes.
     blockers = evidence.also_blocked.blockers if evidence.also_blocked else ()
-    refusing = {node for blocker in blockers if blocker.checked for node in blocker.nodes}
-    return [name for name in evidence.cluster.nodes if name not in refusing]
+    refusing_nodes = {node for blocker in blockers if blocker.checked for node in blocker.nodes}
+    return [name for name in evidence.cluster.nodes if name not in refusing_nodes]
 
 
 def create_volume(claim: PersistentVolumeClaim, nodes: Sequence[str] = ()) -> ManualStep:
-    """Return the advice to create a matching PersistentVolume by hand, on one of these nodes."""
-    where = f", on {join_few_names(nodes, 'or')}" if nodes else ""
-    fields = {
-        "storageClassName": storage_class_name(claim),
-        "capacity": {"storage": claim.spec.resources.requests.get("storage", "SIZE")},
-        "accessModes": list(claim.spec.access_modes) or ["ACCESS_MODE"],
-        "volumeMode": claim.spec.volume_mode == "Block" and "Block",
-    }
-    spec: dict[str, object] = {key: value for key, value in fields.items() if value}
-    rule = {"key": HOSTNAME, "operator": "In", "values": list(nodes[:1])}
-    on_node = {"required": {"nodeSelectorTerms": [{"matchExpressions": [rule]}]}}
+    """Return the advice to create a PersistentVolume by hand, with a manifest that fits the claim.
+
+    With `nodes`, the example is a local volume on the first of them. Otherwise it is an NFS volume.
+    """
+    spec: dict[str, object] = {}
+    if class_name := storage_class_name(claim):
+        spec["storageClassName"] = class_name
+    spec["capacity"] = {"storage": claim.spec.resources.requests.get("storage", "SIZE")}
+    spec["accessModes"] = list(claim.spec.access_modes) or ["ACCESS_MODE"]
+    if claim.spec.volume_mode == "Block":
+        spec["volumeMode"] = "Block"
     if nodes:
-        spec |= {"local": {"path": "PATH"}, "nodeAffinity": on_node}
+        rule = {"key": HOSTNAME, "operator": "In", "values": [nodes[0]]}
+        spec["local"] = {"path": "PATH"}
+        spec["nodeAffinity"] = {"required": {"nodeSelectorTerms": [{"matchExpressions": [rule]}]}}
     else:
         spec["nfs"] = {"server": "SERVER", "path": "PATH"}
+
     labels = dict(claim.spec.selector.match_labels) if claim.spec.selector else {}
-    volume = {"metadata": {"labels": labels}, "spec": spec} if labels else spec
+    if labels:
+        diff = diff_of("A new PersistentVolume", {}, {"metadata": {"labels": labels}, "spec": spec})
+    else:
+        diff = diff_of("A new PersistentVolume", {}, spec, "spec")
+    on_nodes = f", on {join_few_names(nodes, 'or')}" if nodes else ""
     return ManualStep(
-        f"Create a PersistentVolume {wanted_volume(claim)}{where}",
+        f"Create a PersistentVolume {wanted_volume(claim)}{on_nodes}",
         () if nodes else (Row(Label.NOTE, "nfs is an example: give the source of your storage"),),
         result="the claim binds to it",
         remedy=RemedyKind.CREATE_MISSING,
-        diff=diff_of("A new PersistentVolume", {}, volume, "" if labels else "spec"),
+        diff=diff,
     )
 
 
@@ -418,149 +461,3 @@ def volume_for_selector(claim: PersistentVolumeClaim) -> ManualStep:
     step = create_volume(claim)
     note = Row(Label.NOTE, "a StorageClass creates no volume for a claim that has a selector")
     return replace(step, notes=(note, *step.notes))
-
-
-# The fixes for a claim that waits for its provisioner.
-
-
-def install_driver(driver: str, evidence: Evidence, confirm: str = "") -> ManualStep:
-    """Return advice for a CSI driver that no node has registered, usually to install it."""
-    snapshot = evidence.snapshot
-    step = ManualStep(
-        f"Install the driver {driver}, if the cluster lacks it",
-        confirm=confirm,
-        look_for="an event that says what the claim waits for",
-        result=GETS_VOLUME,
-    )
-    step = step if confirm else step.with_check(checks.storage_drivers("that driver"))
-    successor = BUILT_IN_SUCCESSORS.get(driver, "")
-    if successor and (snapshot.get(CSIDriver, successor) or is_registered(successor, snapshot)):
-        action = (
-            f"Create a StorageClass with the provisioner {successor}, "
-            "and recreate the claim with it"
-        )
-        instead = Row(Label.NOTE, f"this cluster has that driver instead of {driver}")
-        return replace(step, action=action, notes=(instead,), remedy=RemedyKind.CORRECT_VALUE)
-    if is_installed(driver, evidence):
-        return provisioner_step(f"Find out why the pods of the driver {driver} do not run")
-    cloud, add_on = DRIVER_ADD_ONS.get(driver, (None, ""))
-    managed = (n.node for n in evidence.cluster.nodes.values() if n.labels.keys() & MANAGED_LABELS)
-    if cloud is not None and cloud in map(cloud_of, managed):
-        return with_cloud_commands(step, cloud, (add_on,), evidence.cluster)
-    hint = known_actor(NeedKind.VOLUME, driver).check
-    return replace(step, notes=(Row(Label.NOTE, hint),)) if hint else step
-
-
-def provisioner_step(action: str) -> ManualStep:
-    """Return advice that changes nothing, with the command that lists the provisioner's pods."""
-    look_for = "a pod of the provisioner that is missing or not Ready"
-    return reading_step(action, kubectl("get", "pods", "--all-namespaces"), look_for=look_for)
-
-
-_UNUSED: Final = checks.get("pv", look_for="Released volumes, which still take up space")
-
-
-_PARAMETERS: Final = Check(kubectl("describe", "storageclasses"), "the parameters of its class")
-
-
-_PROVISIONING_KINDS: Final[Mapping[Meaning | None, RemedyKind]] = {
-    **dict.fromkeys(
-        (Meaning.MISSING_CLASS, Meaning.NO_CLASS, Meaning.MISSING_SECRET), RemedyKind.CREATE_MISSING
-    ),
-    **dict.fromkeys((Meaning.NO_NODE_IN_ZONE, Meaning.UNSUPPORTED), RemedyKind.CORRECT_VALUE),
-    **dict.fromkeys((Meaning.QUOTA, Meaning.NO_SPACE, Meaning.EXHAUSTED), RemedyKind.RAISE_LIMIT),
-}
-
-
-_PROVISIONING_CHECKS: Final[Mapping[Meaning | None, Check]] = {
-    **dict.fromkeys((Meaning.QUOTA, Meaning.NO_SPACE, Meaning.EXHAUSTED), _UNUSED),
-    **dict.fromkeys(
-        (
-            Meaning.MISSING_SECRET,
-            Meaning.UNSUPPORTED,
-            Meaning.OUT_OF_STOCK,
-            Meaning.NO_NODE_IN_ZONE,
-        ),
-        _PARAMETERS,
-    ),
-    **dict.fromkeys(
-        (Meaning.MISSING_CLASS, Meaning.NO_CLASS), checks.storage_drivers("a class to use")
-    ),
-}
-"""What shows more about an error. For the others, that is the provisioner itself."""
-
-
-class ProvisioningFailedProposer(ClaimProposer):
-    diagnosis: ProvisioningFailed
-
-    def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        failure = provisioning_failure(self.diagnosis.item(evidence), evidence)
-        action = PROVISIONING_ADVICE.get(
-            failure.meaning if failure else None, PROVISIONING_ADVICE[None]
-        )
-        meaning = failure.meaning if failure else None
-        step = reading_step(action, self.describe, look_for="the whole error message")
-        if failure and failure.is_whole:
-            check = _PROVISIONING_CHECKS.get(meaning)
-            step = step.with_check(check) if check else provisioner_step(action)
-        if action == PROVISIONING_ADVICE[None]:
-            yield replace(step, notes=(NO_FIX,))
-        else:
-            notes = (REMOVAL_LOSES_DATA,) if meaning is Meaning.QUOTA else ()
-            zone = zone_without_node(failure, evidence)
-            diff = (
-                _zone_diff(storage_class_name(self.diagnosis.item(evidence)), zone, evidence)
-                if zone
-                else None
-            )
-            kind = _PROVISIONING_KINDS.get(meaning, RemedyKind.REPAIR_COMPONENT)
-            yield replace(step, notes=notes, result=GETS_VOLUME, diff=diff, remedy=kind)
-
-
-def _zone_diff(name: str, zone: str, evidence: Evidence) -> Diff:
-    """Return the change of a class to the nearest zone with nodes."""
-    other = next(iter(nearest_first(zone, zones_with_nodes(evidence))), "ZONE")
-    item = evidence.snapshot.get(StorageClass, name)
-    owner = f"StorageClass {name}"
-    if item is not None and item.allowed_topologies:
-        path = "allowedTopologies[*].matchLabelExpressions[*].values"
-        return field_diff(owner, path, [zone], [other])
-    original = (item and evidence.snapshot.original(item)) or {}
-    key = "zones" if value_at(original, "parameters.zones") == zone else "zone"
-    return field_diff(owner, f"parameters.{key}", zone, other)
-
-
-class ProvisionerAbsentProposer(ClaimProposer):
-    diagnosis: ProvisionerAbsent
-
-    def edits(self, evidence: Evidence) -> Iterator[Edits]:
-        return _corrected_provisioner(self.diagnosis, evidence)
-
-    def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        if not self.diagnosis.meant_provisioner(evidence):
-            yield install_driver(self.diagnosis.driver, evidence, self.describe)
-
-
-def _corrected_provisioner(
-    found: ProvisionerAbsent | VolumeNotCreated, evidence: Evidence
-) -> Iterator[Edits]:
-    if meant := found.meant_provisioner(evidence):
-        name = evidence.snapshot.all(StorageClass)[found.storage_class].provisioner
-        yield (CorrectStorageClass(found.storage_class, "provisioner", name, meant),)
-
-
-class VolumeNotCreatedProposer(ClaimProposer):
-    diagnosis: VolumeNotCreated
-
-    def edits(self, evidence: Evidence) -> Iterator[Edits]:
-        return _corrected_provisioner(self.diagnosis, evidence)
-
-    def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        if self.diagnosis.meant_provisioner(evidence):
-            return
-        if_late = "" if self.diagnosis.overdue else ", if this lasts"
-        action = (
-            f"Check that the controller of {self.diagnosis.driver} runs, and read its log{if_late}"
-        )
-        is_read = evidence.snapshot.read(Event, evidence.pod.namespace)
-        yield provisioner_step(action) if is_read else self.claim_events_step(action)

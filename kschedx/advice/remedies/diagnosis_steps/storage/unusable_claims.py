@@ -1,4 +1,9 @@
-"""The fixes for a claim that is missing, being deleted, or unusable for the pod."""
+"""The fixes for a PersistentVolumeClaim that is missing, being deleted, or unusable for the pod.
+
+Each `Proposer` class serves one type of diagnosis. It mostly yields manual steps: advice that
+kschedx cannot test in a simulation. A step that would delete data sets `loses_data`, and is then
+shown without a command that a user could paste.
+"""
 
 from collections.abc import Iterator
 
@@ -44,47 +49,51 @@ from kschedx.model.cluster.printed_commands import (
 
 
 class ClaimMissingProposer(ClassProposer):
+    """The fixes for a pod that mounts a claim which does not exist."""
+
     diagnosis: ClaimMissing
 
     def allows(self, edits: Edits) -> bool:
-        is_refused = self.diagnosis.quota and any(isinstance(edit, ProvideClaim) for edit in edits)
-        return not (self.diagnosis.creator or is_refused) and super().allows(edits)
+        """Veto all edits if a controller should create the claim, and a claim beyond the quota."""
+        if self.diagnosis.creator:
+            return False
+        if self.diagnosis.quota and any(isinstance(edit, ProvideClaim) for edit in edits):
+            return False
+        return super().allows(edits)
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        found = self.diagnosis
-        pod = evidence.pod
-        if_late = "" if controller_need(evidence).overdue else ", if this lasts"
-        if found.quota:
+        diagnosis = self.diagnosis
+        namespace = evidence.pod.namespace
+        # Unless it is overdue, kube-controller-manager may be about to create the claim.
+        proviso = "" if controller_need(evidence).overdue else ", if this lasts"
+        if quota := diagnosis.quota:  # the name of a ResourceQuota that has no room for the claim
+            higher_limit = {"FULL_RESOURCE": "HIGHER_LIMIT"}
             yield ManualStep(
-                f"Raise ResourceQuota {found.quota}, or delete a claim that is no longer needed",
+                f"Raise ResourceQuota {quota}, or delete a claim that is no longer needed",
                 (
                     Row(Label.HARM, "deleting a claim can delete its data"),
                     Row(Label.ASK, "an administrator of the cluster"),
                 ),
-                confirm=kubectl("describe", "resourcequota", found.quota, "-n", pod.namespace),
+                confirm=kubectl("describe", "resourcequota", quota, "-n", namespace),
                 look_for="what is used of storage and claims",
-                result=f"{found.creator or 'you'} can then create the claim",
-                diff=diff_of(
-                    f"ResourceQuota {found.quota}",
-                    {},
-                    {"FULL_RESOURCE": "HIGHER_LIMIT"},
-                    "spec.hard",
-                ),
+                result=f"{diagnosis.creator or 'you'} can then create the claim",
+                diff=diff_of(f"ResourceQuota {quota}", {}, higher_limit, "spec.hard"),
                 remedy=RemedyKind.RAISE_LIMIT,
             )
-        elif found.is_ephemeral:
-            step = events_step(evidence, f"Read the pod's events{if_late}")
+        elif diagnosis.is_ephemeral:
+            step = events_step(evidence, f"Read the pod's events{proviso}")
             yield replace(step, look_for="why the claim is refused, such as a ResourceQuota")
-        elif found.creator:
+        elif diagnosis.creator:
+            # A StatefulSet creates a pod's missing claims when it creates the pod.
             step = recreate_step(
                 evidence, result="the claim is created again, with an empty volume"
             )
-            yield replace(step, action=f"{step.action}{if_late}")
-        elif not self.is_replayable(evidence.snapshot):
-            action = f"Create the claim {found.name} in namespace {pod.namespace}"
+            yield replace(step, action=f"{step.action}{proviso}")
+        elif not self.is_replayable(evidence.snapshot):  # otherwise a tested fix creates the claim
+            action = f"Create the claim {diagnosis.name} in namespace {namespace}"
             result = "the pod can be scheduled once the claim has a volume"
             spec = {"accessModes": ["ACCESS_MODE"], "resources": {"requests": {"storage": "SIZE"}}}
-            diff = new_object("PersistentVolumeClaim", found.name, spec)
+            diff = new_object("PersistentVolumeClaim", diagnosis.name, spec)
             yield ManualStep(
                 action, result=result, remedy=RemedyKind.CREATE_MISSING, diff=diff
             ).with_check(
@@ -92,72 +101,93 @@ class ClaimMissingProposer(ClassProposer):
             )
 
     def edits(self, evidence: Evidence) -> Iterator[Edits]:
-        yield from Proposer.edits(self, evidence)  # there is no claim to label a volume for
+        # Skip `ClassProposer.edits`, which labels a volume to match an existing claim.
+        yield from Proposer.edits(self, evidence)
 
 
 class ClaimTerminatingProposer(ClaimProposer):
+    """The fixes for a claim that is being deleted.
+
+    Kubernetes keeps the claim while other pods (`users`) have it, but no new pod may use it.
+    `data_lost` says that the volume will be deleted with the claim.
+    """
+
     diagnosis: ClaimTerminating
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        found = self.diagnosis
-        volume = volume_of(found.claim, evidence.snapshot)
-        is_finished = found.all_finished(evidence)
-        if found.data_lost and volume is not None:
-            copy = Row(Label.NOTE, "or copy the data while a pod still mounts the claim")
+        diagnosis = self.diagnosis
+        volume = volume_of(diagnosis.claim, evidence.snapshot)
+        if diagnosis.data_lost and volume is not None:
+            is_mounted = diagnosis.users and not diagnosis.all_finished(evidence)
+            copy_hint = Row(Label.NOTE, "or copy the data while a pod still mounts the claim")
             patch = '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'
             yield ManualStep(
                 f"Set the reclaim policy of volume {volume.name} to Retain",
-                (copy,) if found.users and not is_finished else (),
+                (copy_hint,) if is_mounted else (),
                 kubectl("patch", "pv", volume.name, "-p", patch),
                 result="the data outlasts the claim, but the pod stays Pending",
             )
-        again = (
-            "" if is_from_template(found.claim, evidence) else ", and then create the claim again"
-        )
-        if not found.users:
-            action = f"Find out what holds up the deletion{again}"
-            yield reading_step(action, self.describe, look_for="its finalizers")
-            return
-        yield self._release_step(evidence, again)
 
-    def _release_step(self, evidence: Evidence, then: str) -> ManualStep:
-        """Return the advice to remove the pods that keep the claim from being deleted."""
-        found = self.diagnosis
+        # A StatefulSet creates a claim from its volumeClaimTemplates again by itself.
+        is_recreated = is_from_template(diagnosis.claim, evidence)
+        follow_up = "" if is_recreated else ", and then create the claim again"
+        if diagnosis.users:
+            yield self._release_step(evidence, follow_up)
+        else:
+            action = f"Find out what holds up the deletion{follow_up}"
+            yield reading_step(action, self.describe, look_for="its finalizers")
+
+    def _release_step(self, evidence: Evidence, follow_up: str) -> ManualStep:
+        """Return the advice to remove the pods that keep the claim from being deleted.
+
+        `follow_up` is a clause to append to the instruction.
+        """
+        diagnosis = self.diagnosis
+        users = diagnosis.users
+        data_lost = diagnosis.data_lost
         harm = "the new claim starts without the old data"
-        if found.data_lost:
+        if data_lost:
             harm = "the data is lost, unless the reclaim policy is Retain by then"
         step = ManualStep(
-            f"Delete the finished {found.user_names(evidence)}{then}",
+            f"Delete the finished {diagnosis.user_names(evidence)}{follow_up}",
             (Row(Label.HARM, harm),),
             result="the deletion finishes, and the pod gets an empty volume",
-            remedy=RemedyKind.LOSE_DATA if found.data_lost else RemedyKind.STOP_OTHER,
-            follows=found.data_lost,
-            loses_data=found.data_lost,
+            remedy=RemedyKind.LOSE_DATA if data_lost else RemedyKind.STOP_OTHER,
+            follows=data_lost,  # it comes after the step that retains the volume
+            loses_data=data_lost,
         )
-        if found.data_lost or not found.all_finished(evidence):
+        all_finished = diagnosis.all_finished(evidence)
+        if data_lost or not all_finished:
             step = step.with_check(checks.get("pv", look_for="the reclaim policy of its volume"))
-        if found.all_finished(evidence):
-            return replace(step, command=delete_command(found.users), deleted_pods=found.users)
-        pods = [evidence.snapshot.all(Pod)[key] for key in found.users]
-        some = any(pod.terminal for pod in pods)
-        action = f"{'Delete' if some else 'Stop'} {found.user_names(evidence)}{then}"
+        if all_finished:
+            return replace(step, command=delete_command(users), deleted_pods=users)
+
+        # At least one of the pods has not finished.
+        pods = [evidence.snapshot.all(Pod)[key] for key in users]
+        some_finished = any(pod.terminal for pod in pods)
+        verb = "Delete" if some_finished else "Stop"
+        action = f"{verb} {diagnosis.user_names(evidence)}{follow_up}"
         notes = *step.notes, Row(Label.HARM, "interrupts the workload")
         step = replace(step, action=action, notes=notes)
-        if found.data_lost or volume_of(found.claim, evidence.snapshot) is None:
-            return step  # an unread volume may be deleted with its claim too
-        if some or evidence.own_workload in map(evidence.workload_of, pods):
-            step = replace(step, deleted_pods=found.users)
-            return step.after("until the workload may be interrupted", delete_command(found.users))
+        if data_lost or volume_of(diagnosis.claim, evidence.snapshot) is None:
+            return step  # no command, as a volume that was not read may be deleted with its claim
+        # Stopping a workload would not remove a finished pod, and must not hit the Pending pod.
+        if some_finished or evidence.own_workload in map(evidence.workload_of, pods):
+            step = replace(step, deleted_pods=users)
+            return step.after("until the workload may be interrupted", delete_command(users))
         return with_stop(step, pods, evidence.snapshot)
 
 
 class ForeignClaimProposer(ClaimProposer):
+    """The fixes for an ephemeral volume whose claim exists already, but is not the pod's."""
+
     diagnosis: ForeignClaim
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        found = self.diagnosis
+        diagnosis = self.diagnosis
         result = "the pod gets a claim of its own"
-        volume = found.name.removeprefix(f"{evidence.pod.name}-")
+        # Kubernetes names the claim of an ephemeral volume "<pod name>-<volume name>".
+        volume = diagnosis.name.removeprefix(f"{evidence.pod.name}-")
         yield ManualStep(
             "Rename the pod or its volume, so that the claim gets another name",
             confirm=self.describe,
@@ -167,12 +197,13 @@ class ForeignClaimProposer(ClaimProposer):
             result=result,
             remedy=RemedyKind.CORRECT_VALUE,
         )
-        item = "pvc", found.name, "-n", evidence.pod.namespace
-        is_bound = bool(found.item(evidence).spec.volume_name)
+        # The command deletes the claim only if it is still unbound, and so has no data.
+        claim_arguments = "pvc", diagnosis.name, "-n", evidence.pod.namespace
+        is_bound = bool(diagnosis.item(evidence).spec.volume_name)
         yield ManualStep(
-            f"Remove the existing claim {found.name}, if nobody needs it",
+            f"Remove the existing claim {diagnosis.name}, if nobody needs it",
             (Row(Label.HARM, "its data may be lost"),),
-            join_commands([still_unbound(item), kubectl("delete", *item)]),
+            join_commands([still_unbound(claim_arguments), kubectl("delete", *claim_arguments)]),
             until="until you are sure that nobody needs that claim",
             loses_data=is_bound,
             result=result,
@@ -181,41 +212,51 @@ class ForeignClaimProposer(ClaimProposer):
 
 
 class VolumeLostProposer(ClaimProposer):
+    """The fixes for a claim whose PersistentVolume is gone, or refers to another claim."""
+
     diagnosis: VolumeLost
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        found = self.diagnosis
-        claim = found.item(evidence)
-        command = ""
-        action = f"Create PersistentVolume {found.volume} again, if its disk still exists"
-        diff = create_volume(claim).diff
-        if found.exists(evidence):
-            owner = {"namespace": claim.namespace, "name": claim.name, "uid": claim.metadata.uid}
-            patch = compact_json({"spec": {"claimRef": owner}})
-            command = kubectl("patch", "pv", found.volume, "-p", patch)
+        volume = self.diagnosis.volume
+        claim = self.diagnosis.item(evidence)
+        if self.diagnosis.exists(evidence):
+            action = f"Correct the claimRef of volume {volume}, if it has this claim's data"
+            ref = {"namespace": claim.namespace, "name": claim.name, "uid": claim.metadata.uid}
+            patch = compact_json({"spec": {"claimRef": ref}})
+            command = kubectl("patch", "pv", volume, "-p", patch)
             diff = None
-            action = f"Correct the claimRef of volume {found.volume}, if it has this claim's data"
-        result = "the claim is bound again, with its data"
-        look_for = "the status Bound afterwards"
+        else:
+            action = f"Create PersistentVolume {volume} again, if its disk still exists"
+            command = ""
+            diff = create_volume(claim).diff
         step = ManualStep(
             action,
             confirm=self.describe,
-            look_for=look_for,
-            result=result,
+            look_for="the status Bound afterwards",
+            result="the claim is bound again, with its data",
             diff=diff,
             remedy=RemedyKind.CORRECT_VALUE,
         )
         yield step.after("until you are sure that no other claim needs that volume", command)
-        yield start_empty(found.claim, evidence)
+        yield start_empty(self.diagnosis.claim, evidence)
 
 
 class ClaimNeedsSchedulerProposer(ClaimProposer):
+    """The fix for a pod that sets spec.nodeName, and has a WaitForFirstConsumer claim.
+
+    Such a claim is bound only after the scheduler has chosen a node, and nodeName skips that.
+    """
+
     diagnosis: ClaimNeedsScheduler
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        node = evidence.cluster.nodes.get(name := evidence.pod.spec.node_name)
-        host = node.labels.get(HOSTNAME, name) if node is not None else name
-        give = f"Give {evidence.own_workload}"
-        action = f"{give} the nodeSelector {HOSTNAME}={host} instead of nodeName"
-        step = edit_step(AddNodeSelector(HOSTNAME, host), evidence, result=GETS_VOLUME)
+        node_name = evidence.pod.spec.node_name
+        node = evidence.cluster.nodes.get(node_name)
+        # A node's hostname label can differ from its name.
+        hostname = node.labels.get(HOSTNAME, node_name) if node is not None else node_name
+        action = (
+            f"Give {evidence.own_workload} the nodeSelector {HOSTNAME}={hostname} "
+            "instead of nodeName"
+        )
+        step = edit_step(AddNodeSelector(HOSTNAME, hostname), evidence, result=GETS_VOLUME)
         yield replace(step, action=action)

@@ -1,4 +1,10 @@
-"""The fixes for a volume that the pod cannot use on the nodes that suit it."""
+"""The fixes for a pod whose volume cannot be used on the nodes that otherwise suit the pod.
+
+For example, the volume is in a zone whose nodes are down, is on the disk of a deleted node, or is
+still attached to another node. Each `*_steps` function or `Proposer` class serves one type of
+diagnosis. It suggests edits, which a simulation then tests, or manual steps, which cannot be
+simulated. `useless` and `allows` veto edits that only seem to work.
+"""
 
 from collections.abc import Iterator, Sequence
 from typing import Final
@@ -53,7 +59,7 @@ from kschedx.diagnosis.explain.diagnoses.storage.unreachable import (
     VolumeUnreachable,
 )
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.rejections.funnel import FunnelStage
+from kschedx.diagnosis.explain.rejections.funnel import FunnelStage, RejectionGroup
 from kschedx.diagnosis.explain.situation import Situation
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.node import Node
@@ -78,61 +84,78 @@ def _repair_step(nodes: Sequence[str]) -> ManualStep:
     )
 
 
-def volume_in_zone_steps(found: VolumeInZone, evidence: Evidence) -> Iterator[ManualStep]:
-    """Advise a repair if the zone is dead, as no new node would join there."""
+def volume_in_zone_steps(diagnosis: VolumeInZone, evidence: Evidence) -> Iterator[ManualStep]:
+    """Advise a repair if all nodes in the volume's zone are dead. No new node would join there."""
     nodes = evidence.snapshot.all(Node)
-    there = sorted(evidence.cluster.nodes.keys() - out_of_reach(evidence))
-    if all(nodes[name].labels.get(ZONE) in dead_zones(nodes) for name in there):
-        yield _repair_step(there)
+    nodes_in_zone = sorted(evidence.cluster.nodes.keys() - out_of_reach(evidence))
+    if all(nodes[name].labels.get(ZONE) in dead_zones(nodes) for name in nodes_in_zone):
+        yield _repair_step(nodes_in_zone)
 
 
 class VolumeOnNodeProposer(Proposer):
+    """The fixes for a pod whose volume is on the disk of one node, which rejects the pod.
+
+    `diagnosis.last_resort` is set if only a new claim may help, for example as the node is down.
+    """
+
     diagnosis: VolumeOnNode
 
-    useless = (AddNode,)
+    useless = (AddNode,)  # a new node would not have the disk
 
     def allows(self, edits: Edits) -> bool:
-        """Veto recreating a used claim, so that no warning contradicts the last resort."""
+        """Also veto recreating a claim that has data, if `last_steps` advises that anyway.
+
+        Otherwise the answer would warn against the very step that it gives as a last resort.
+        """
         loses_data = any(isinstance(edit, RecreateClaim) and not edit.unused for edit in edits)
         return super().allows(edits) and not (loses_data and self.diagnosis.last_resort)
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        for group in other_groups(evidence, out_of_reach(evidence)):
+        for group in _rejections_at_volume(evidence):
             node = group.nodes[0]
             cause = group.cause
             if is_down(group):
-                yield _repair_step(group.nodes[:1])
+                yield _repair_step([node])
             elif isinstance(cause, InsufficientResource) and group.stage is FunnelStage.CAPACITY:
-                missing = evidence.unit(cause.resource).amount(cause.short_by(), needed=True)
-                action = f"Enlarge {node} by {missing}, and keep its disk"
+                shortfall = evidence.unit(cause.resource).amount(cause.short_by(), needed=True)
+                action = f"Enlarge {node} by {shortfall}, and keep its disk"
                 yield ManualStep(
                     action, result="that node has room for the pod", remedy=RemedyKind.NEW_POOL
                 ).with_check(checks.node_pods(node, "the pods that its restart interrupts"))
 
     def last_steps(self, evidence: Evidence, offered: Edits) -> Iterator[ManualStep]:
-        found = self.diagnosis
-        if not found.last_resort or any(isinstance(edit, RecreateClaim) for edit in offered):
+        """Advise a new claim, with a copy of the data or empty, if nothing else may help."""
+        diagnosis = self.diagnosis
+        if not diagnosis.last_resort or any(isinstance(edit, RecreateClaim) for edit in offered):
             yield from super().last_steps(evidence, offered)
             return
-        if not any(map(is_down, other_groups(evidence, out_of_reach(evidence)))):
-            name = evidence.name(found.claim)
+        can_copy_data = not any(map(is_down, _rejections_at_volume(evidence)))
+        if can_copy_data:
+            look_for = "the path of the data, and the reclaim policy"
             yield ManualStep(
-                f"Copy the data of claim {name} to a volume on a usable node, "
-                "and recreate the claim for that volume",
+                f"Copy the data of claim {evidence.name(diagnosis.claim)} to a volume on a usable "
+                "node, and recreate the claim for that volume",
                 result="the pod can run there, with its data",
                 remedy=RemedyKind.MOVE_POD,
-            ).with_check(
-                checks.manifest("pv", found.volume, "the path of the data, and the reclaim policy")
-            )
-        late = "use a StorageClass with WaitForFirstConsumer, or this can happen again"
-        notes = [Row(Label.NOTE, late, is_detail=True)] if found.immediate_class(evidence) else []
-        yield start_empty(found.claim, evidence, *notes)
+            ).with_check(checks.manifest("pv", diagnosis.volume, look_for))
+        notes = []
+        if diagnosis.immediate_class(evidence):  # the volume was placed without regard to the pod
+            hint = "use a StorageClass with WaitForFirstConsumer, or this can happen again"
+            notes.append(Row(Label.NOTE, hint, is_detail=True))
+        yield start_empty(diagnosis.claim, evidence, *notes)
+
+
+def _rejections_at_volume(evidence: Evidence) -> list[RejectionGroup]:
+    """Return the nodes that can reach the volume, grouped by why they reject the pod."""
+    return other_groups(evidence, out_of_reach(evidence))
 
 
 # The fixes for a volume that no node can reach.
 
 
 class ClaimTiedToNodeProposer(ClaimProposer):
+    """The advice for an unbound claim whose selected node is gone or cannot take the pod."""
+
     diagnosis: ClaimTiedToNode
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
@@ -142,124 +165,132 @@ class ClaimTiedToNodeProposer(ClaimProposer):
 
 
 class VolumeNodeGoneProposer(ClaimProposer):
+    """The fixes for a volume on the disk of a node that is not in the cluster.
+
+    Either the node was removed, or a volume that was made by hand has a wrong node name.
+    """
+
     diagnosis: VolumeNodeGone
 
     def edits(self, evidence: Evidence) -> Iterator[Edits]:
-        found = self.diagnosis
-        if found.may_be_misnamed(evidence) and (
-            meant := likely_intended_node(found.nodes[0], evidence.cluster)
-        ):
-            yield (CorrectVolumeNode(found.volume, found.nodes[0], meant),)
+        if not self.diagnosis.may_be_misnamed(evidence):
+            return
+        missing_node = self.diagnosis.nodes[0]
+        if intended_node := likely_intended_node(missing_node, evidence.cluster):
+            yield (CorrectVolumeNode(self.diagnosis.volume, missing_node, intended_node),)
 
     def allows(self, edits: Edits) -> bool:
+        """Allow only correcting the node's name, as no other edit lets a node reach the disk."""
         return isinstance(edits[0], CorrectVolumeNode)
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        found = self.diagnosis
-        names = join_few_names(found.nodes, "or")
+        volume = self.diagnosis.volume
+        missing_nodes = self.diagnosis.nodes
+        node_names = join_few_names(missing_nodes, "or")
         result = "the pod can reach its volume"
-        if found.may_be_misnamed(evidence):
-            meant = likely_intended_node(found.nodes[0], evidence.cluster)
-            node = meant or "a real node"
+        show_history = checks.node_history(missing_nodes[0])
+        if self.diagnosis.may_be_misnamed(evidence):
+            intended_node = likely_intended_node(missing_nodes[0], evidence.cluster)
             yield ManualStep(
-                f"Recreate PersistentVolume {found.volume} and its claim "
-                f"with {node} in the "
-                "node affinity, if the name is wrong",
+                f"Recreate PersistentVolume {volume} and its claim with "
+                f"{intended_node or 'a real node'} in the node affinity, if the name is wrong",
                 (Row(Label.NOTE, "the volume's path must exist on that node"),),
                 confirm=kubectl("get", "nodes"),
                 look_for="the node that has the disk",
-                diff=volume_affinity_diff(found.volume, found.nodes, meant or "REAL_NODE"),
+                diff=volume_affinity_diff(volume, missing_nodes, intended_node or "REAL_NODE"),
                 edits=next(self.edits(evidence), ()),
                 result=result,
                 remedy=RemedyKind.CORRECT_VALUE,
             )
-            action = f"Join {names} to the cluster under that name, if it is a real machine"
-            yield ManualStep(action, result=result, remedy=RemedyKind.ADD_MACHINES).with_check(
-                checks.node_history(found.nodes[0])
-            )
+            yield ManualStep(
+                f"Join {node_names} to the cluster under that name, if it is a real machine",
+                result=result,
+                remedy=RemedyKind.ADD_MACHINES,
+            ).with_check(show_history)
             return
         yield ManualStep(
-            f"Bring {names} back under the same name, if its disk still exists",
+            f"Bring {node_names} back under the same name, if its disk still exists",
             (Row(Label.NOTE, "a new node does not help, as it lacks that disk"),),
             result=result,
             remedy=RemedyKind.OPEN_NODE,
-        ).with_check(checks.node_history(found.nodes[0]))
-        yield replace(start_empty(found.claim, evidence), repairs_cause=True)  # the node is gone
+        ).with_check(show_history)
+        # The data went with the node, so starting empty counts as a real repair here.
+        yield replace(start_empty(self.diagnosis.claim, evidence), repairs_cause=True)
 
 
 class VolumeUnreachableProposer(ClaimProposer):
+    """The fixes for a volume whose node affinity matches no node, usually as its zone has none.
+
+    `diagnosis.unlabelled` has nodes that are in the right place, but lack a label that it needs.
+    """
+
     diagnosis: VolumeUnreachable
 
     def allows(self, edits: Edits) -> bool:
-        return (self.diagnosis.place.is_zone and not self.diagnosis.unlabelled) or super().allows(
-            edits
-        )
+        """Allow adding a node, unlike the base class, if the volume's zone just has no node."""
+        zone_lacks_node = self.diagnosis.place.is_zone and not self.diagnosis.unlabelled
+        return zone_lacks_node or super().allows(edits)
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        found = self.diagnosis
-        if found.unlabelled and found.label != HOSTNAME:
+        diagnosis = self.diagnosis
+        if diagnosis.unlabelled and diagnosis.label != HOSTNAME:
             yield reading_step(
-                f"Check that the storage driver runs on {join_few_names(found.unlabelled)}",
-                kubectl("describe", "csinode", found.unlabelled[0]),
+                f"Check that the storage driver runs on {join_few_names(diagnosis.unlabelled)}",
+                kubectl("describe", "csinode", diagnosis.unlabelled[0]),
                 look_for="the driver, which sets the label when it registers",
             )
-        elif not found.is_empty_zone(evidence):
+        elif not diagnosis.is_empty_zone(evidence):
+            harm = "the data is lost, unless you first set its reclaim policy to Retain"
+            diff = None
+            if diagnosis.values:
+                diff = volume_affinity_diff(diagnosis.volume, diagnosis.values, "RIGHT_VALUE")
             yield ManualStep(
-                f"Recreate PersistentVolume {found.volume} for the same disk, "
-                "if its node affinity "
-                "is wrong",
-                (
-                    Row(
-                        Label.HARM,
-                        "the data is lost, unless you first set its reclaim policy to Retain",
-                    ),
-                ),
-                confirm=kubectl("describe", "pv", found.volume),
+                f"Recreate PersistentVolume {diagnosis.volume} for the same disk, "
+                "if its node affinity is wrong",
+                (Row(Label.HARM, harm),),
+                confirm=kubectl("describe", "pv", diagnosis.volume),
                 look_for="its node affinity and its reclaim policy",
-                diff=volume_affinity_diff(found.volume, found.values, "RIGHT_VALUE")
-                if found.values
-                else None,
+                diff=diff,
                 result="a node can reach the volume",
                 remedy=RemedyKind.RELAX_RULE,
             )
 
 
 def volume_label_conflict_steps(
-    found: VolumeLabelConflict, evidence: Evidence
+    diagnosis: VolumeLabelConflict, evidence: Evidence
 ) -> Iterator[ManualStep]:
+    """Yield the advice for a volume whose zone label contradicts its node affinity."""
     yield ManualStep(
-        f"Remove the zone label from volume {found.volume}, if the disk is {found.affinity}",
+        f"Remove the zone label from volume {diagnosis.volume}, "
+        f"if the disk is {diagnosis.affinity}",  # a phrase such as "in zone z1"
         result="only its node affinity decides where the pod runs",
         look_for="where the disk is",
-        command=kubectl("label", "pv", found.volume, f"{found.label}-"),
-        confirm=kubectl("describe", "pv", found.volume),
+        command=kubectl("label", "pv", diagnosis.volume, f"{diagnosis.label}-"),
+        confirm=kubectl("describe", "pv", diagnosis.volume),
         remedy=RemedyKind.CORRECT_VALUE,
     )
 
 
 class VolumesApartProposer(Proposer):
+    """The advice for a pod whose volumes are in different zones or on different nodes."""
+
     diagnosis: VolumesApart
 
     useless = (AddNode,)
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        found = self.diagnosis
-        place = max(found.places, key=found.places.count)
-        pairs = zip(found.claims, found.places, strict=True)
-        others = [evidence.name(claim) for claim, claim_place in pairs if claim_place != place]
-        claims = noun_and_names("claim", others)
+        places = self.diagnosis.places  # a phrase for each claim, such as "in zone z1"
+        most_common_place = max(places, key=places.count)
+        claims_to_move = []
+        for claim, place in zip(self.diagnosis.claims, places, strict=True):
+            if place != most_common_place:
+                claims_to_move.append(evidence.name(claim))
+        claim_names = noun_and_names("claim", claims_to_move)
+        new_volumes = inflect(len(claims_to_move), "a new volume", "new volumes")
+        hint = "a class with WaitForFirstConsumer keeps a pod's new volumes together"
         yield ManualStep(
-            (
-                f"Copy the data of {claims} to "
-                f"{inflect(len(others), 'a new volume', 'new volumes')} "
-                f"{place}"
-            ),
-            (
-                Row(
-                    Label.NOTE,
-                    "a class with WaitForFirstConsumer keeps a pod's new volumes together",
-                ),
-            ),
+            f"Copy the data of {claim_names} to {new_volumes} {most_common_place}",
+            (Row(Label.NOTE, hint),),
             result="one node can reach all volumes, once the pod uses the copies",
             remedy=RemedyKind.MOVE_POD,
         ).with_check(
@@ -280,12 +311,15 @@ _ONE_REPLICA: Final = ManualStep(
 
 
 def _one_replica_step(evidence: Evidence) -> ManualStep:
-    step = _ONE_REPLICA.with_check(_users(evidence))
+    step = _ONE_REPLICA.with_check(_claim_users_check(evidence))
     return with_replicas(step, evidence.template_owner, 1, evidence.snapshot)
 
 
 def _with_stop(step: ManualStep, users: Sequence[str], evidence: Evidence) -> ManualStep:
-    """Add the command that stops the users of a volume, unless it would stop this pod too."""
+    """Return the step with a command that stops the pods in `users`, which hold a volume.
+
+    The step stays as it is if that would stop the Pending pod's own workload.
+    """
     pods = pods_named(users, evidence)
     if not pods or evidence.own_workload in map(evidence.workload_of, pods):
         return step
@@ -293,53 +327,63 @@ def _with_stop(step: ManualStep, users: Sequence[str], evidence: Evidence) -> Ma
 
 
 class VolumeElsewhereProposer(ClaimProposer):
+    """The fixes for a ReadWriteOnce volume that is attached to another node than the pod's.
+
+    They depend on the `Relation` of the pods that use the volume there: those may be replicas of
+    the pod, belong to its old revision, or be unrelated.
+    """
+
     diagnosis: VolumeElsewhere
 
     def edits(self, evidence: Evidence) -> Iterator[Edits]:
-        """Propose to run the pod beside the other workload, with the tolerations for its node."""
-        found = self.diagnosis
-        node = evidence.cluster.nodes.get(found.node)
-        is_related = found.relation(evidence) is not Relation.UNRELATED
-        if node is None or found.leaving(evidence) or is_related:
+        """Propose a pod affinity to the unrelated workload that uses the volume.
+
+        Pods on one node can share a ReadWriteOnce volume. The pod also gets the tolerations that it
+        needs for that node.
+        """
+        diagnosis = self.diagnosis
+        node = evidence.cluster.nodes.get(diagnosis.node)
+        is_related = diagnosis.relation(evidence) is not Relation.UNRELATED
+        if node is None or diagnosis.leaving(evidence) or is_related:
             return
-        user = found.pods(evidence)[0]
+        user = diagnosis.pods(evidence)[0]
         owner = template_owner(user, evidence.snapshot)
         labels = owner.selector.match_labels if owner and owner.selector else user.labels
         taints = untolerated_taints(permanent_taints(node.node), evidence.pod.spec.tolerations)
         if labels:
-            beside = RunBeside(tuple(sorted(labels.items())), evidence.workload_of(user))
-            yield beside, *map(AddToleration, taints)
+            run_beside = RunBeside(tuple(sorted(labels.items())), evidence.workload_of(user))
+            yield run_beside, *map(AddToleration, taints)
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        found = self.diagnosis
-        relation = found.relation(evidence)
-        if found.node_is_down(evidence):
+        diagnosis = self.diagnosis
+        relation = diagnosis.relation(evidence)
+        if diagnosis.node_is_down(evidence):
             step = ManualStep(
-                f"Make sure that {found.node} is switched off, then taint it as out of service",
+                f"Make sure that {diagnosis.node} is switched off, then taint it as out of service",
                 (Row(Label.HARM, "if the node still runs, that can corrupt the data"),),
                 result="its volumes are detached",
                 remedy=RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM,
             ).with_check(
                 checks.manifest(
-                    "lease", f"kube-node-lease/{found.node}", "a renewTime that stays old"
+                    "lease", f"kube-node-lease/{diagnosis.node}", "a renewTime that stays old"
                 )
             )
-            yield with_out_of_service(step, found.node)
-        elif found.leaving(evidence):
+            yield with_out_of_service(step, diagnosis.node)
+        elif diagnosis.leaving(evidence):  # all pods that use the volume are terminating or gone
             yield advise_waiting("Wait until the volume is detached")
         elif relation is Relation.REPLICA:
             yield _one_replica_step(evidence)
         elif relation is Relation.UNRELATED or not self._rollout_is_simulated(evidence):
             step = ManualStep(
-                f"Stop {pod_names(found.users, evidence)} first",
+                f"Stop {pod_names(diagnosis.users, evidence)} first",
                 (_INTERRUPTS,),
                 result="the volume is detached, and this pod can start",
                 remedy=RemedyKind.STOP_OTHER,
             ).with_check(
-                checks.manifest("pod", found.users[0], "its owner, which would start it again")
+                checks.manifest("pod", diagnosis.users[0], "its owner, which would start it again")
             )
-            yield _with_stop(step, found.users, evidence)
-        if not found.leaving(evidence) and relation is not Relation.OLD_REVISION:
+            yield _with_stop(step, diagnosis.users, evidence)
+        if not diagnosis.leaving(evidence) and relation is not Relation.OLD_REVISION:
             yield ManualStep(
                 "Copy the data to a ReadWriteMany volume, and use that",
                 result="pods on several nodes can share it",
@@ -347,29 +391,29 @@ class VolumeElsewhereProposer(ClaimProposer):
             ).with_check(checks.storage_drivers("a class for shared files, such as NFS"))
 
     def _rollout_is_simulated(self, evidence: Evidence) -> bool:
+        """Return whether the pod has a node, and belongs to a workload with a simulated rollout."""
         pod = evidence.pod
         return bool(pod.spec.node_name) and rollable_owner(pod, evidence.snapshot) is not None
 
 
-def volume_in_use_steps(found: VolumeInUse, evidence: Evidence) -> Iterator[ManualStep]:
+def volume_in_use_steps(diagnosis: VolumeInUse, evidence: Evidence) -> Iterator[ManualStep]:
+    """Yield the advice for a claim or a disk that only one pod may use, and another pod has."""
     if evidence.situation not in (Situation.FULL_NOW, Situation.PLACEMENT_EXCLUDES_ALL):
         return
-    if found.has_twin(evidence):
+    if diagnosis.has_twin(evidence):  # another replica of the same workload has the volume
         yield _one_replica_step(evidence)
     else:
         step = ManualStep(
-            (
-                "Give the pod a volume of its own, "
-                f"or stop {pod_names(found.users, evidence)} if it is no longer needed"
-            ),
+            "Give the pod a volume of its own, "
+            f"or stop {pod_names(diagnosis.users, evidence)} if it is no longer needed",
             (_INTERRUPTS,),
             result="no two pods need the same volume",
             remedy=RemedyKind.STOP_OTHER,
-        ).with_check(_users(evidence))
-        yield _with_stop(step, found.users, evidence)
+        ).with_check(_claim_users_check(evidence))
+        yield _with_stop(step, diagnosis.users, evidence)
 
 
-def _users(evidence: Evidence) -> Check:
+def _claim_users_check(evidence: Evidence) -> Check:
     return checks.claim_users(evidence.pod.namespace, "all pods that use that volume")
 
 
@@ -377,6 +421,8 @@ def _users(evidence: Evidence) -> Check:
 
 
 class CapacityNotPublishedProposer(ClaimProposer):
+    """The fixes for a CSI driver that sets storageCapacity, but has no CSIStorageCapacity."""
+
     diagnosis: CapacityNotPublished
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
@@ -406,40 +452,41 @@ class CapacityNotPublishedProposer(ClaimProposer):
         )
 
 
-def driver_not_on_node_steps(found: DriverNotOnNode, evidence: Evidence) -> Iterator[ManualStep]:
-    causes = evidence.causes.by_node
-    node = min(
-        decisive_volume_problems(evidence, DriverNotInstalled), key=lambda name: len(causes[name])
-    )
+def driver_not_on_node_steps(
+    diagnosis: DriverNotOnNode, evidence: Evidence
+) -> Iterator[ManualStep]:
+    """Yield the advice to run the CSI driver on the node with the fewest objections to the pod."""
+    causes_by_node = evidence.causes.by_node
+    nodes_without_driver = decisive_volume_problems(evidence, DriverNotInstalled)
+    node = min(nodes_without_driver, key=lambda name: len(causes_by_node[name]))
+    driver = diagnosis.drivers[0]
     yield ManualStep(
-        f"Get the pod of {found.drivers[0]} running on {node}",
+        f"Get the pod of {driver} running on {node}",
         (Row(Label.NOTE, "its DaemonSet must select the node and tolerate its taints"),),
         confirm=kubectl("describe", "csinode", node),
-        look_for=f"{found.drivers[0]} among its drivers",
+        look_for=f"{driver} among its drivers",
         result="that node can mount the volume",
     )
 
 
-def storage_full_steps(found: StorageFull, evidence: Evidence) -> Iterator[ManualStep]:
-    missing = show_bytes(found.wanted_bytes - found.largest_bytes)
+def storage_full_steps(diagnosis: StorageFull, evidence: Evidence) -> Iterator[ManualStep]:
+    """Yield the advice to add storage to the node that has most left, or to ask for less."""
+    shortfall = show_bytes(diagnosis.wanted_bytes - diagnosis.largest_bytes)
     yield ManualStep(
-        (
-            f"Give {found.node} at least {missing} more storage of class "
-            f"{found.storage_class}, "
-            "by adding a disk or removing unused volumes"
-        ),
+        f"Give {diagnosis.node} at least {shortfall} more storage of class "
+        f"{diagnosis.storage_class}, by adding a disk or removing unused volumes",
         (REMOVAL_LOSES_DATA,),
         result=GETS_VOLUME,
         remedy=RemedyKind.RAISE_LIMIT,
     ).with_check(checks.get("pv", look_for="Released volumes of that class"))
-    if found.largest_bytes:
-        size = show_bytes(found.largest_bytes)
+    if diagnosis.largest_bytes:
+        size = show_bytes(diagnosis.largest_bytes)
         action = f"Recreate the claim with {size}, if that is enough"
         diff = field_diff(
-            f"PersistentVolumeClaim {evidence.name(found.claim)}",
+            f"PersistentVolumeClaim {evidence.name(diagnosis.claim)}",
             "spec.resources.requests.storage",
-            format_exact(STORAGE, found.wanted_bytes),
-            format_exact(STORAGE, found.largest_bytes),
+            format_exact(STORAGE, diagnosis.wanted_bytes),
+            format_exact(STORAGE, diagnosis.largest_bytes),
         )
         yield ManualStep(
             action,
@@ -450,13 +497,12 @@ def storage_full_steps(found: StorageFull, evidence: Evidence) -> Iterator[Manua
         )
 
 
-def volume_limit_steps(found: VolumeLimit, evidence: Evidence) -> Iterator[ManualStep]:
-    if found.needed > found.limit:
+def volume_limit_steps(diagnosis: VolumeLimit, evidence: Evidence) -> Iterator[ManualStep]:
+    """Yield the advice for a pod whose volumes would exceed a node's limit of attachments."""
+    if diagnosis.needed > diagnosis.limit:  # the pod would not even fit an empty node
         yield ManualStep(
-            (
-                f"Use at most {format_count(found.limit, 'volume')} in the pod, "
-                "or add a node of a type that attaches more"
-            ),
+            f"Use at most {format_count(diagnosis.limit, 'volume')} in the pod, "
+            "or add a node of a type that attaches more",
             result="a node can attach all its volumes",
             remedy=RemedyKind.REQUEST_MUCH_LOWER,
         ).with_check(
@@ -466,8 +512,8 @@ def volume_limit_steps(found: VolumeLimit, evidence: Evidence) -> Iterator[Manua
                 look_for="a node with a higher limit",
             )
         )
-    elif found.unused:
-        action = f"Find out why unused volumes stay attached to {found.node}"
+    elif diagnosis.unused:
+        action = f"Find out why unused volumes stay attached to {diagnosis.node}"
         look_for = "volumes on that node that no pod uses"
         step = reading_step(action, kubectl("get", "volumeattachments"), look_for=look_for)
         yield replace(step, repairs_cause=True)

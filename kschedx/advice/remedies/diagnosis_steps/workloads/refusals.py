@@ -1,14 +1,21 @@
-"""The fixes for a workload whose pods the API server refuses to create."""
+"""The fixes for a workload whose pods the API server refuses to create.
+
+For example, a ResourceQuota is used up, Pod Security forbids the template, or its ServiceAccount
+does not exist. Each `*_steps` function or `Proposer` class serves one type of diagnosis, and yields
+manual steps: advice that kschedx does not test in a simulation. A refusal is "replayed" if kschedx
+has computed it, and "recorded" if the workload's controller reports it. Words in capitals in
+commands and diffs are placeholders for the user to fill in.
+"""
 
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from functools import partial
-from typing import ClassVar, Final, NamedTuple
+from typing import ClassVar, Final
 
 from kschedx.advice.edits.manual import ManualStep, no_fix_step
 from kschedx.advice.kubectl import checks
 from kschedx.advice.kubectl.checks import Check
-from kschedx.advice.kubectl.diffs import diff_of, field_diff, new_object
+from kschedx.advice.kubectl.diffs import diff_of, new_object
 from kschedx.advice.remedies.create_limit_range import limit_range_step
 from kschedx.advice.remedies.diagnosis_steps.own_spec import spec_check
 from kschedx.advice.remedies.diagnosis_steps.proposer import Proposer
@@ -16,7 +23,7 @@ from kschedx.advice.remedies.diagnosis_steps.scheduler.usual_steps import save_s
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
-from kschedx.base.words import join_few_names, join_names, noun_and_names
+from kschedx.base.words import join_few_names, noun_and_names
 from kschedx.diagnosis.explain.diagnoses.workloads.denials import (
     Denied,
     PolicyDenies,
@@ -41,7 +48,6 @@ from kschedx.diagnosis.explain.diagnoses.workloads.refusals import (
     ResourcesRefused,
     RuntimeClassMissing,
     ServiceAccountMissing,
-    WebhookFails,
     demands,
     enforced_level,
     recorded_refusal,
@@ -49,13 +55,10 @@ from kschedx.diagnosis.explain.diagnoses.workloads.refusals import (
 from kschedx.diagnosis.explain.diagnoses.workloads.states import cause_of, subject_of
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.api.core import Service
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import CPU, format_exact
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.events import Reported
 from kschedx.model.cluster.named_objects import NO_SERVICE_ACCOUNT, names_in
-from kschedx.model.cluster.needs import Need
 from kschedx.model.cluster.ownership import pods_of, replica_sets_of
 from kschedx.model.cluster.pod_creation import (
     CreationRefusal,
@@ -63,98 +66,99 @@ from kschedx.model.cluster.pod_creation import (
     ResourceRefusal,
     SecurityRefusal,
 )
-from kschedx.model.cluster.printed_commands import compact_json, join_commands, kubectl
+from kschedx.model.cluster.printed_commands import join_commands, kubectl
 from kschedx.model.cluster.quotas import QuotaRefusal, counted_resource
 from kschedx.model.cluster.references import ObjectIdentity
-from kschedx.model.cluster.webhooks import (
-    ConfiguredWebhook,
-    service_pods,
-    webhooks_named,
-    webhooks_of_service,
-)
 from kschedx.model.cluster.workload_progress import active_pods
 from kschedx.model.ecosystem.event_phrases import Meaning
 from kschedx.model.ecosystem.injectors import INJECTOR_OF, REQUESTS, amount_annotation
 from kschedx.model.snapshot.admission.pod_security import ENFORCE
 from kschedx.model.snapshot.kinds import APPLIED
 
-_SAVED: Final = "saved-quota.yaml"
+_SAVED_QUOTA_FILE: Final = "saved-quota.yaml"
 
 
-_step: Final = partial(ManualStep, result="the controller can create the pods")
+unblocking_step: Final = partial(ManualStep, result="the controller can create the pods")
+"""Makes a `ManualStep` whose result is that the pods are no longer refused."""
 
 
 class RefusedProposer(Proposer):
+    """The base class for refusals that call for one step. Subclasses override the step's parts."""
+
     diagnosis: Refused
 
     remedy_kind: ClassVar[RemedyKind] = RemedyKind.CORRECT_VALUE
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         check = self.check(evidence)
-        if step := injected_step(cause_of(evidence, self.diagnosis.code), evidence):
+        refusal = cause_of(evidence, self.diagnosis.code)
+        if step := injected_step(refusal, evidence):
             yield step.with_check(check)
         else:
-            step = _step(self.advice(evidence), remedy=self.remedy_kind)
+            step = unblocking_step(self.advice(evidence), remedy=self.remedy_kind)
             yield self.completed(step.with_check(check), evidence)
 
     def advice(self, evidence: Evidence) -> str:
-        """Return the action of the only step."""
+        """Return the step's instruction. By default, it comes from a template in the diagnosis."""
         return self.diagnosis.fill(self.diagnosis.remedy, evidence)
 
     def completed(self, step: ManualStep, evidence: Evidence) -> ManualStep:
-        """Return the advice with its command or its diff, if one is known."""
+        """Return the step with the command or the diff that carries it out, if one is known."""
         return step
 
     def check(self, evidence: Evidence) -> Check:
-        """Return the check that shows the rules which refuse the pods."""
-        noun = self.diagnosis.kind.noun or "LimitRange"
-        return Check(
-            kubectl("describe", noun.lower(), "-n", evidence.pod.namespace), self.diagnosis.look_for
-        )
+        """Return the read-only command that shows the rules which refuse the pods."""
+        kind_name = self.diagnosis.kind.noun or "LimitRange"
+        command = kubectl("describe", kind_name.lower(), "-n", evidence.pod.namespace)
+        return Check(command, self.diagnosis.look_for)
 
 
 def namespace_terminating_steps(
-    found: NamespaceTerminating, evidence: Evidence
+    diagnosis: NamespaceTerminating, evidence: Evidence
 ) -> Iterator[ManualStep]:
     yield ManualStep(
         "Let the deletion finish, as it cannot be undone, and create the namespace again",
-        confirm=kubectl("describe", "namespace", found.name),
+        confirm=kubectl("describe", "namespace", diagnosis.name),
         look_for="the objects and finalizers that remain",
         result="the new namespace is empty, and accepts workloads",
-    ).after("until the namespace is gone", kubectl("create", "namespace", found.name))
+    ).after("until the namespace is gone", kubectl("create", "namespace", diagnosis.name))
 
 
-def refusal_ended_steps(found: RefusalEnded, evidence: Evidence) -> Iterator[ManualStep]:
-    item = subject_of(evidence).item
+def refusal_ended_steps(diagnosis: RefusalEnded, evidence: Evidence) -> Iterator[ManualStep]:
+    """Yield how to make the controller try again now, as the cause of its refusal is gone."""
+    workload = subject_of(evidence).item
     snapshot = evidence.snapshot
-    if not isinstance(item, APPLIED):
+    if not isinstance(workload, APPLIED):
         return
     # Any update of the object that creates the pods ends its controller's backoff.
-    makers = replica_sets_of(snapshot, item) if item.uses_replica_sets else (item,)
-    short = (
-        each for each in makers if len(active_pods(pods_of(snapshot, each))) < each.desired_pods
-    )
-    if names := [f"{each.kind_name.lower()}/{each.name}" for each in short]:
-        mark = f"retried-at={evidence.cluster.calendar.start:%Y%m%dT%H%M%S}"
+    owners = replica_sets_of(snapshot, workload) if workload.uses_replica_sets else (workload,)
+    names = []
+    for owner in owners:
+        if len(active_pods(pods_of(snapshot, owner))) < owner.desired_pods:
+            names.append(f"{owner.kind_name.lower()}/{owner.name}")
+    if names:
+        annotation = f"retried-at={evidence.cluster.calendar.start:%Y%m%dT%H%M%S}"
         yield ManualStep(
             f"Annotate {join_few_names(names)}, so that the controller tries again now",
-            command=kubectl("annotate", *names, "-n", item.namespace, "--overwrite", mark),
+            command=kubectl(
+                "annotate", *names, "-n", workload.namespace, "--overwrite", annotation
+            ),
             result="the controller creates the missing pods, without a new rollout",
         )
 
 
 class ObjectMissingProposer(RefusedProposer):
+    """The base class for a pod template that names an object which does not exist."""
+
     diagnosis: ObjectMissing
 
     remedy_kind = RemedyKind.CREATE_MISSING
 
     def check(self, evidence: Evidence) -> Check:
-        place = (
-            ("-n", evidence.pod.namespace) if self.diagnosis.kind.noun == "ServiceAccount" else ()
-        )
-        return checks.get(
-            self.diagnosis.kind.noun.lower(), *place, look_for="the name that is meant"
-        )
+        kind_name = self.diagnosis.kind.noun
+        # PriorityClasses and RuntimeClasses have no namespace.
+        in_namespace = ("-n", evidence.pod.namespace) if kind_name == "ServiceAccount" else ()
+        return checks.get(kind_name.lower(), *in_namespace, look_for="the name that is meant")
 
 
 class PriorityClassMissingProposer(ObjectMissingProposer):
@@ -182,23 +186,19 @@ class ServiceAccountMissingProposer(ObjectMissingProposer):
 
 
 class ResourcesRefusedProposer(RefusedProposer):
+    """The advice for requests or limits that are invalid, or that a LimitRange forbids."""
+
     diagnosis: ResourcesRefused
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        # Any tested fix does just that, and so takes the place of this step.
-        return (
-            replace(each, remedy=RemedyKind.RELAX_RULE) for each in super().manual_steps(evidence)
-        )
+        # A tested fix changes the amounts too. This less preferred kind lets such a fix come first.
+        steps = super().manual_steps(evidence)
+        return (replace(step, remedy=RemedyKind.RELAX_RULE) for step in steps)
 
 
-def webhook_fails_steps(found: WebhookFails, evidence: Evidence) -> Iterator[ManualStep]:
-    need = next(found.needs(evidence), None)
-    return webhook_steps(found.name, need, recorded_refusal(evidence), evidence)
-
-
-def _against_violations(found: PodSecurityViolated, evidence: Evidence) -> str:
-    """Return the action, which names the forbidden setting if Pod Security objects to only one."""
-    refusal = found.refusal(evidence)
+def _pod_security_action(diagnosis: PodSecurityViolated, evidence: Evidence) -> str:
+    """Return the instruction, which names the setting if Pod Security forbids only one."""
+    refusal = diagnosis.refusal(evidence)
     rules = refusal.rules if isinstance(refusal, SecurityRefusal) else ()
     if len(rules) == 1 and not rules[0].is_required:
         return f'Remove what it objects to from the pod template: "{rules[0].reason}"'
@@ -206,30 +206,38 @@ def _against_violations(found: PodSecurityViolated, evidence: Evidence) -> str:
 
 
 def pod_security_violated_steps(
-    found: PodSecurityViolated, evidence: Evidence
+    diagnosis: PodSecurityViolated, evidence: Evidence
 ) -> Iterator[ManualStep]:
+    """Yield the advice to meet the namespace's Pod Security level, and then to lower that level."""
     namespace = evidence.pod.namespace
-    selector = "--field-selector=reason=FailedCreate"
-    step = injected_step(cause_of(evidence, found.code), evidence)
-    step = step or _step(_against_violations(found, evidence), remedy=RemedyKind.CORRECT_VALUE)
-    check = checks.get(
-        "events", "-n", namespace, selector, look_for="the value that each field must have"
-    )
-    if not recorded_refusal(evidence):
+    step = injected_step(cause_of(evidence, diagnosis.code), evidence)
+    if step is None:
+        step = unblocking_step(
+            _pod_security_action(diagnosis, evidence), remedy=RemedyKind.CORRECT_VALUE
+        )
+    if recorded_refusal(evidence):
+        selector = "--field-selector=reason=FailedCreate"
+        look_for = "the value that each field must have"
+        check = checks.get("events", "-n", namespace, selector, look_for=look_for)
+    else:
         check = spec_check(evidence, "containers[*].securityContext", "those fields")
     yield step.with_check(check)
-    lower = _step(
+
+    level = enforced_level(evidence)
+    old_labels = {ENFORCE: level} if level else {}
+    new_labels = {ENFORCE: "LOWER_LEVEL"}
+    yield unblocking_step(
         f"Lower the level in the label {ENFORCE} of namespace {namespace}, "
         "if the pods need their privileges",
         (Row(Label.HARM, "allows these privileges to all pods of the namespace"),),
         remedy=RemedyKind.RELAX_RULE,
+        diff=diff_of(f"Namespace {namespace}", old_labels, new_labels, "metadata.labels"),
     )
-    level = enforced_level(evidence)
-    labels = ({ENFORCE: level} if level else {}, {ENFORCE: "LOWER_LEVEL"})
-    yield replace(lower, diff=diff_of(f"Namespace {namespace}", *labels, "metadata.labels"))
 
 
 class NoSecurityPolicyProposer(RefusedProposer):
+    """The advice for pods that no PodSecurityPolicy allows."""
+
     diagnosis: NoSecurityPolicy
 
     remedy_kind = RemedyKind.CREATE_MISSING
@@ -241,15 +249,20 @@ class NoSecurityPolicyProposer(RefusedProposer):
 
 
 class NoSecurityConstraintProposer(NoSecurityPolicyProposer):
+    """The advice for pods that OpenShift's SecurityContextConstraints (SCC) do not allow."""
+
     diagnosis: NoSecurityConstraint
 
     def completed(self, step: ManualStep, evidence: Evidence) -> ManualStep:
         namespace = evidence.pod.namespace
-        item = subject_of(evidence).item
-        named = names_in(evidence.pod.spec, item, evidence.snapshot)[NO_SERVICE_ACCOUNT]
-        account = "SERVICE_ACCOUNT" if named is None else named or "default"
-        role = "--clusterrole=system:openshift:scc:SCC", f"--serviceaccount={namespace}:{account}"
-        command = kubectl("create", "rolebinding", f"{account}-scc", "-n", namespace, *role)
+        workload = subject_of(evidence).item
+        account = names_in(evidence.pod.spec, workload, evidence.snapshot)[NO_SERVICE_ACCOUNT]
+        if account is None:  # the input does not show it
+            account = "SERVICE_ACCOUNT"
+        elif not account:
+            account = "default"
+        grant = "--clusterrole=system:openshift:scc:SCC", f"--serviceaccount={namespace}:{account}"
+        command = kubectl("create", "rolebinding", f"{account}-scc", "-n", namespace, *grant)
         harm = Row(
             Label.HARM, f"the command gives every pod of ServiceAccount {account} more rights"
         )
@@ -258,69 +271,91 @@ class NoSecurityConstraintProposer(NoSecurityPolicyProposer):
 
 
 class QuotaExceededProposer(RefusedProposer):
+    """The advice for a ResourceQuota that is full, or requires amounts that the pods omit."""
+
     diagnosis: QuotaExceeded
 
     remedy_kind = RemedyKind.RAISE_LIMIT
 
     def completed(self, step: ManualStep, evidence: Evidence) -> ManualStep:
         refusal = self.diagnosis.refusal(evidence)
-        before = {}
-        after = {"FULL_RESOURCE": "HIGHER_LIMIT"}
-        if isinstance(refusal, QuotaRefusal) and refusal.need and not refusal.injected:
+        if isinstance(refusal, QuotaRefusal):
+            # `need` is 0 if the pod omits a required amount, which no higher limit would cure.
+            if not refusal.need or refusal.injected:
+                return step
             hard = format_exact(counted_resource(refusal.resource), refusal.hard)
             before = {refusal.resource: hard}
             after = {refusal.resource: "HIGHER_LIMIT"}
-        elif isinstance(refusal, QuotaRefusal) or demands(evidence):
+        elif demands(evidence):  # the recorded message is about such an omission
             return step
-        return replace(
-            step, diff=diff_of(f"ResourceQuota {self.diagnosis.name}", before, after, "spec.hard")
-        )
+        else:
+            before = {}
+            after = {"FULL_RESOURCE": "HIGHER_LIMIT"}
+        diff = diff_of(f"ResourceQuota {self.diagnosis.name}", before, after, "spec.hard")
+        return replace(step, diff=diff)
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        found = self.diagnosis
-        (step,), replayed = super().manual_steps(evidence), cause_of(evidence, found.code)
-        if isinstance(replayed, QuotaRefusal) and replayed.is_miscounted:
-            save = kubectl(
-                "get", "resourcequota", found.name, "-n", evidence.pod.namespace, "-o", "yaml"
-            )
-            yield ManualStep(
-                f"Save and recreate ResourceQuota {found.name}, if the count stays wrong",
-                (Row(Label.HARM, "the quota limits nothing meanwhile"),),
-                save and f"{save} > {_SAVED} && {kubectl('replace', '--force', '-f', _SAVED)}",
-                result="its usage is counted anew",
-            )
+        quota = self.diagnosis.name
+        (usual_step,) = super().manual_steps(evidence)
+        refusal = cause_of(evidence, self.diagnosis.code)
+        if isinstance(refusal, QuotaRefusal) and refusal.is_miscounted:
+            yield _recount_quota_step(quota, evidence.pod.namespace)
             return
-        action = "Set these requests or limits in every container, or add a LimitRange"
-        is_omission = not replayed.need if isinstance(replayed, QuotaRefusal) else demands(evidence)
-        item = subject_of(evidence).item
-        defaults = None
-        if is_omission and isinstance(item, Workload):
-            defaults = limit_range_step(item, found.name, evidence.snapshot)
-        if injected_step(replayed, evidence) or not is_omission:
-            yield from filter(None, (step, defaults))
+        omits_amounts = not refusal.need if isinstance(refusal, QuotaRefusal) else demands(evidence)
+        if not omits_amounts:
+            yield usual_step
+            return
+
+        # A LimitRange can supply the amounts of a container that is not in the template.
+        workload = subject_of(evidence).item
+        defaults_step = None
+        if isinstance(workload, Workload):
+            defaults_step = limit_range_step(workload, quota, evidence.snapshot)
+        if injected_step(refusal, evidence):  # the usual step is then about that container
+            yield usual_step
+            if defaults_step:
+                yield defaults_step
         else:
-            yield defaults or replace(step, action=action)
+            action = "Set these requests or limits in every container, or add a LimitRange"
+            yield defaults_step or replace(usual_step, action=action)
 
 
-def refusal_not_read_steps(found: RefusalNotRead, evidence: Evidence) -> Iterator[ManualStep]:
+def _recount_quota_step(quota: str, namespace: str) -> ManualStep:
+    """Return the advice for a quota whose status overstates what the namespace uses."""
+    show = kubectl("get", "resourcequota", quota, "-n", namespace, "-o", "yaml")
+    recreate = kubectl("replace", "--force", "-f", _SAVED_QUOTA_FILE)
+    return ManualStep(
+        f"Save and recreate ResourceQuota {quota}, if the count stays wrong",
+        (Row(Label.HARM, "the quota limits nothing meanwhile"),),
+        f"{show} > {_SAVED_QUOTA_FILE} && {recreate}" if show else "",
+        result="its usage is counted anew",
+    )
+
+
+def refusal_not_read_steps(diagnosis: RefusalNotRead, evidence: Evidence) -> Iterator[ManualStep]:
+    """Yield how to save the objects that have the refusal's message, which the input lacks."""
     yield save_step(evidence.snapshot, "deploy,rs,events")
 
 
-def creation_refused_steps(found: CreationRefused, evidence: Evidence) -> Iterator[ManualStep]:
+def creation_refused_steps(diagnosis: CreationRefused, evidence: Evidence) -> Iterator[ManualStep]:
+    """Yield the advice for any other error that the controller has recorded."""
     recorded = recorded_refusal(evidence)
-    item = subject_of(evidence).item
+    workload = subject_of(evidence).item
     if recorded is not None and lacks_permission(recorded.text):
-        kind, dot, group = ObjectIdentity.of(item).kind.lower().partition(".")
-        step = permission_step(recorded.text, item.namespace, f"{kind}s{dot}{group}")
+        # Make the kind plural. A custom kind has the form "kind.group".
+        kind, dot, group = ObjectIdentity.of(workload).kind.lower().partition(".")
+        step = permission_step(recorded.text, workload.namespace, f"{kind}s{dot}{group}")
     elif recorded is not None and recorded.meaning is Meaning.TIMED_OUT:
-        step = _step("Check whether the API server reaches its admission webhooks")
+        step = unblocking_step("Check whether the API server reaches its admission webhooks")
         step = step.with_check(checks.webhooks("a Service whose pods are not Ready"))
     else:
-        key = f"{item.namespace}/{item.name}"
-        check = checks.manifest(item.kind_name.lower(), key, "the field that the error quotes")
+        key = f"{workload.namespace}/{workload.name}"
+        check = checks.manifest(workload.kind_name.lower(), key, "the field that the error quotes")
         step = no_fix_step("Compare the error with the pod template", check)
-    is_whole = recorded is not None and recorded.is_whole
-    yield step if is_whole else step.with_check(checks.described(item, "the whole message"))
+    is_quoted_in_full = recorded is not None and recorded.is_whole
+    if not is_quoted_in_full:
+        step = step.with_check(checks.described(workload, "the whole message"))
+    yield step
 
 
 # The fixes for a workload whose pods a webhook or an admission policy denies.
@@ -330,7 +365,8 @@ class DeniedProposer(RefusedProposer):
     diagnosis: Denied
 
     def advice(self, evidence: Evidence) -> str:
-        # An index in the message counts injected containers too, so it does not show which one.
+        # If the denial is about an image, name all images. A container's index in the message
+        # counts injected containers too, so it does not show which image is meant.
         spec = evidence.pod.spec
         template = "the pod template"
         images = sorted({c.image for c in (*spec.init_containers, *spec.containers) if c.image})
@@ -350,69 +386,91 @@ class PolicyDeniesProposer(DeniedProposer):
     diagnosis: PolicyDenies
 
     def check(self, evidence: Evidence) -> Check:
-        policy = "validatingadmissionpolicy", *filter(None, [self.diagnosis.name]), "-o", "yaml"
-        return checks.get(*policy, look_for="the expressions under validations")
+        name = (
+            [self.diagnosis.name] if self.diagnosis.name else []
+        )  # without one, list all policies
+        look_for = "the expressions under validations"
+        return checks.get("validatingadmissionpolicy", *name, "-o", "yaml", look_for=look_for)
 
 
 # The advice if the API server refuses pods because of a container that a webhook injects.
 
 
 def injected_step(refusal: NotCreated | None, evidence: Evidence) -> ManualStep | None:
-    """Return the advice if an injected container is at fault."""
-    if not (isinstance(refusal, CreationRefusal) and (name := refusal.injected)):
+    """Return the advice if an injected container, such as Istio's proxy, is at fault; else None.
+
+    That container is not in the pod template, so the usual advice to edit it would not work.
+    """
+    if not (isinstance(refusal, CreationRefusal) and refusal.injected):
         return None
+    container = refusal.injected
     if isinstance(refusal, SecurityRefusal):
-        product = INJECTOR_OF[name].product
-        return _step(f"Install the CNI plugin of {product}, so that pods need no {name}")
-    side = REQUESTS
+        # A mesh's CNI plugin sets up the network in place of its privileged init container.
+        product = INJECTOR_OF[container].product
+        return unblocking_step(
+            f"Install the CNI plugin of {product}, so that pods need no {container}"
+        )
+
+    side = REQUESTS  # or "limits"
     resource = CPU
-    value = "AMOUNT"
+    amount = "AMOUNT"
     if isinstance(refusal, ResourceRefusal):
         side = refusal.side
         resource = refusal.resource
-        value = str(refusal.accepted.get(side, value))
+        amount = str(refusal.accepted.get(side, amount))
     elif isinstance(refusal, QuotaRefusal):
-        side, _, resource = refusal.resource.rpartition(".")
-        value = "LOWER_AMOUNT" if refusal.need else value
-    if not (annotation := amount_annotation(name, resource, side or REQUESTS)):
-        return _step(
-            f"Set the resources of {name} in the webhook that injects it",
+        side, _, resource = refusal.resource.rpartition(".")  # such as "requests.cpu", or "cpu"
+        amount = "LOWER_AMOUNT" if refusal.need else amount
+    annotation = amount_annotation(container, resource, side or REQUESTS)
+    if not annotation:
+        return unblocking_step(
+            f"Set the resources of {container} in the webhook that injects it",
             remedy=RemedyKind.CORRECT_VALUE,
         )
-    step = _step(
-        f"Set the resources of {name} with pod annotations such as {annotation}",
+
+    step = unblocking_step(
+        f"Set the resources of {container} with pod annotations such as {annotation}",
         remedy=RemedyKind.CORRECT_VALUE,
     )
-    if not isinstance(item := subject_of(evidence).item, Workload):
+    workload = subject_of(evidence).item
+    if not isinstance(workload, Workload):
         return step
-    old = dict(item.template.metadata.annotations)
-    new = _kept_amounts(name, pods_of(evidence.snapshot, item)) | old | {annotation: value}
-    owner = f"The pod template of {item.kind_name} {item.name}"
-    return replace(step, diff=diff_of(owner, old, new, "metadata.annotations"))
+    old = dict(workload.template.metadata.annotations)
+    preserved = _annotations_for_current_amounts(container, pods_of(evidence.snapshot, workload))
+    new = preserved | old | {annotation: amount}
+    heading = f"The pod template of {workload.kind_name} {workload.name}"
+    return replace(step, diff=diff_of(heading, old, new, "metadata.annotations"))
 
 
-def _kept_amounts(name: str, pods: Iterable[Pod]) -> dict[str, str]:
-    """Return the annotations that keep the amounts which the injector drops at any override."""
-    injector = INJECTOR_OF[name]
-    kept = dict[str, str]()
+def _annotations_for_current_amounts(container_name: str, pods: Iterable[Pod]) -> dict[str, str]:
+    """Return the pod annotations that keep an injected container's requests and limits as they are.
+
+    Some injectors drop all their default amounts once an annotation overrides one of them. For
+    the other injectors, the result is empty.
+    """
+    injector = INJECTOR_OF[container_name]
+    annotations: dict[str, str] = {}
     if not injector.override_drops_defaults:
-        return kept
+        return annotations
     containers = (c for pod in pods for c in (*pod.spec.containers, *pod.spec.init_containers))
-    own = next((each.resources for each in containers if each.name == name), None)
+    resources = next((c.resources for c in containers if c.name == container_name), None)
     for (side, resource), key in injector.overrides.items():
-        if own is None:
-            kept[key] = "AMOUNT"
-        elif resource in (amounts := own.requests if side == REQUESTS else own.limits):
-            kept[key] = str(amounts[resource])
-    return kept
+        if resources is None:  # no pod shows the current amounts
+            annotations[key] = "AMOUNT"
+            continue
+        amounts = resources.requests if side == REQUESTS else resources.limits
+        if resource in amounts:
+            annotations[key] = str(amounts[resource])
+    return annotations
 
 
 # The advice for a controller that the API server forbids to create what it should.
 
-_FORBIDDEN: Final = lazy_compile(
+_RBAC_ERROR: Final = lazy_compile(
     r'User "(?P<user>[\w:.@-]+)" cannot (?P<verb>[a-z]+) resource "(?P<resource>[a-z]+)'
     r'(?P<part>/[a-z]+)?" in API group "(?P<group>[a-z0-9.-]*)"'
 )
+"""Pattern of an RBAC error. The group `part` is a subresource, such as "/finalizers"."""
 
 
 def permission_step(message: str, namespace: str, owners: str) -> ManualStep:
@@ -424,19 +482,22 @@ def permission_step(message: str, namespace: str, owners: str) -> ManualStep:
     user = "CONTROLLER_USER"
     verb = "VERB"
     resource = "RESOURCE"
-    if found := _FORBIDDEN.search(message):
-        user = found["user"]
-        verb = found["verb"]
-        resource = f"{found['resource']}.{found['group']}".rstrip(".") + (found["part"] or "")
+    if match := _RBAC_ERROR.search(message):
+        user = match["user"]
+        verb = match["verb"]
+        resource = f"{match['resource']}.{match['group']}".rstrip(".") + (match["part"] or "")
     elif NO_FINALIZERS in message:
-        is_of_replica_set = owners == "deployments" and "replicasets" not in message
+        # Whoever creates an object must be allowed to update the finalizers of its owner. For a
+        # Deployment, that owner is its ReplicaSet, unless the ReplicaSet is what was refused.
+        is_owner_replica_set = owners == "deployments" and "replicasets" not in message
         verb = "update"
-        resource = f"{'replicasets' if is_of_replica_set else owners}/finalizers"
-    name = f"{verb}-{resource.replace('/', '-')}".lower()
-    place = name, "-n", namespace
+        resource = f"{'replicasets' if is_owner_replica_set else owners}/finalizers"
+
+    role = f"{verb}-{resource.replace('/', '-')}".lower()
+    name_and_namespace = role, "-n", namespace
     commands = (
-        kubectl("create", "role", *place, f"--verb={verb}", f"--resource={resource}"),
-        kubectl("create", "rolebinding", *place, f"--role={name}", f"--user={user}"),
+        kubectl("create", "role", *name_and_namespace, f"--verb={verb}", f"--resource={resource}"),
+        kubectl("create", "rolebinding", *name_and_namespace, f"--role={role}", f"--user={user}"),
     )
     step = ManualStep(
         "Give its controller the permission that it lacks",
@@ -444,123 +505,6 @@ def permission_step(message: str, namespace: str, owners: str) -> ManualStep:
         result="the controller can create the pods",
     ).after("until an administrator has agreed to that permission", join_commands(commands))
     look_for = "the role of the quoted user"
-    if not found:
+    if not match:
         look_for = f"{user}: its account, as system:serviceaccount:NAMESPACE:NAME"
     return step.with_check(checks.get("clusterrolebindings", "-o", "wide", look_for=look_for))
-
-
-# The advice for pods that are refused because an admission webhook does not answer.
-
-
-_BYPASS: Final = (Row(Label.HARM, "pods that are created meanwhile bypass the webhook"),)
-
-
-def webhook_steps(
-    name: str, need: Need | None, recorded: Reported | None, evidence: Evidence
-) -> Iterator[ManualStep]:
-    """Yield the ways past a failing webhook, and past all others that call the same Service."""
-    service = need.name if need else ""
-    named = webhooks_named(name, evidence.snapshot)
-    blocking = webhooks_of_service(service, evidence.pod, evidence.snapshot)
-    if not blocking[1:]:
-        blocking = [] if named[1:] else named
-    items = _by_configuration(blocking)
-    command = join_commands(_ignoring(items))
-    check = checks.webhooks("its Service")
-    if need:
-        namespace, _, short = service.partition("/")
-        check = Check(kubectl("describe", "service", short, "-n", namespace), "its Endpoints")
-    elif items:
-        check = checks.manifest(*next(iter(items)), "the address in its clientConfig")
-    error = call_error(recorded)
-    if error.field and len(items) == 1:
-        check = checks.manifest(*next(iter(items)), error.field)
-    elif error.field:
-        check = checks.webhooks("the configuration that has it")
-    names = join_names([configuration for _, configuration in items])
-    where = f" in {names}" if len(items) > 1 else ""
-    if need and evidence.actor(need).is_asker:
-        action = f"Set the webhook's failurePolicy to Ignore{where} until its pod is Ready"
-        yield _step(action, _BYPASS, command).with_check(check)
-    elif need and items and _is_left_over(need, evidence):
-        action = f"Delete {names} if the webhook's program was uninstalled, or else reinstall it"
-        note = Row(Label.NOTE, f"Service {service} selects no pod")
-        harm = Row(Label.HARM, "new pods are no longer checked or changed by it")
-        yield _step(action, (harm, note), join_commands(kubectl("delete", *each) for each in items))
-    elif items:
-        yield _step(error.remedy).with_check(check)
-        action = f"Set its failurePolicy to Ignore{where} until it answers again"
-        yield _step(action, _BYPASS, command, remedy=RemedyKind.RELAX_RULE)
-    else:
-        meanwhile = f"let it skip namespace {evidence.pod.namespace} or set its failurePolicy"
-        action = f"{error.remedy}, or meanwhile {meanwhile} to Ignore"
-        path = f"webhooks[{name or '*'}].failurePolicy"
-        diff = field_diff("Its configuration", path, "Fail", "Ignore")
-        yield _step(action, _BYPASS, diff=diff).with_check(check)
-
-
-def _by_configuration(webhooks: Sequence[ConfiguredWebhook]) -> dict[tuple[str, str], list[str]]:
-    """Return the names of the webhooks, by the kind and the name of their configuration."""
-    items: dict[tuple[str, str], list[str]] = {}
-    for item, webhook in webhooks:
-        items.setdefault((item.kind_name.lower(), item.name), []).append(webhook.name)
-    return items
-
-
-def _ignoring(items: dict[tuple[str, str], list[str]]) -> Iterator[str]:
-    for item, names in items.items():
-        webhooks = [{"name": name, "failurePolicy": "Ignore"} for name in names]
-        yield kubectl("patch", *item, "-p", compact_json({"webhooks": webhooks}))
-
-
-def _is_left_over(need: Need, evidence: Evidence) -> bool:
-    """Return whether the webhook's Service has neither a pod nor a workload behind it."""
-    snapshot = evidence.snapshot
-    service = snapshot.get(Service, need.name)
-    if service is None or not service.spec.selector or not snapshot.read(Pod, service.namespace):
-        return False
-    return not service_pods(need.name, snapshot) and evidence.actor(need).program is None
-
-
-# What helps against each error with which the API server's call to a webhook fails.
-
-
-class CallError(NamedTuple):
-    """One way in which the call fails."""
-
-    phrases: tuple[str, ...]
-    """The entries of `PHRASES` that show it. A saved snapshot keeps these too."""
-    remedy: str
-    field: str = ""
-    """What to look for in the webhook's configuration; empty if its Service says more."""
-
-
-_ERRORS: Final = (
-    CallError(
-        ("x509:",),
-        "Renew the webhook's certificate and its caBundle, and restart its pods",
-        "its caBundle, and the tool that manages it",
-    ),
-    CallError(
-        ('no endpoints available for service "{}"',),
-        "Repair that webhook, so that its Service has a Ready pod",
-    ),
-    CallError(
-        ("not found",),
-        "Restore the webhook's Service, or remove the webhook",
-        "the Service in its clientConfig, and the tool that manages it",
-    ),
-    CallError(
-        ("deadline exceeded", "i/o timeout", "timed out", "TLS handshake timeout"),
-        "Repair that webhook, or the firewall that blocks the API server",
-    ),
-)
-
-
-_OTHER: Final = CallError((), "Repair that webhook")
-
-
-def call_error(report: Reported | None) -> CallError:
-    """Return the error that a controller's report of a failed call shows."""
-    found = {phrase.template for phrase in report.phrases} if report else set()
-    return next((error for error in _ERRORS if found.intersection(error.phrases)), _OTHER)

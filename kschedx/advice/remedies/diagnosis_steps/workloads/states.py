@@ -1,7 +1,12 @@
-"""The fixes for a workload or another object whose pods are not refused."""
+"""The advice for a workload that lacks pods, although the API server refuses none.
+
+For example, a CronJob is suspended, a rollout waits for a crashing pod, or a StatefulSet's pod is
+on a dead node. The "subject" is the object that the user has asked about, which may also be a node
+or a budget. Each `*_steps` function serves one type of diagnosis, and yields manual steps: advice
+that kschedx does not test in a simulation.
+"""
 
 from collections.abc import Iterator
-from itertools import islice
 
 from kschedx.advice.edits.creation import Resume
 from kschedx.advice.edits.manual import ManualStep, reading_step
@@ -59,15 +64,19 @@ from kschedx.model.cluster.target_pools import TargetPools
 from kschedx.model.snapshot.snapshot import key_of
 
 
-def _read_more(evidence: Evidence) -> ManualStep:
-    item = subject_of(evidence).item
-    if file := progress.added_manifest(item, subject_of(evidence).pods, evidence.snapshot):
+def _read_more_step(evidence: Evidence) -> ManualStep:
+    """Return how to find out more about a subject for which no cause is known."""
+    subject = subject_of(evidence)
+    item = subject.item
+    if file := progress.added_manifest(item, subject.pods, evidence.snapshot):
+        # The workload comes from the option --with, and is not in the cluster yet.
         return reading_step(
             "Check the manifest, which simulates its pods",
             kschedx("check", file, options=("-n", item.namespace)),
             look_for="pods that get no node, or that evict others",
         )
-    if unseen_pods(evidence) >= subject_of(evidence).state.missing > 0:
+    if unseen_pods(evidence) >= subject.state.missing > 0:
+        # According to the workload's status, the missing pods exist. Only the input lacks them.
         command = kubectl("get", "pods", "-n", item.namespace, "-o", "json")
         return reading_step("Add its pods to the input", command)
     return reading_step(
@@ -77,48 +86,61 @@ def _read_more(evidence: Evidence) -> ManualStep:
     )
 
 
-def suspended_steps(found: Suspended, evidence: Evidence) -> Iterator[ManualStep]:
-    item = subject_of(evidence).item
-    if not isinstance(item, Workload | CronJob) or QUEUE_LABEL in item.metadata.labels:
+def suspended_steps(diagnosis: Suspended, evidence: Evidence) -> Iterator[ManualStep]:
+    """Yield the advice to resume a suspended or paused workload.
+
+    A workload with Kueue's queue label gets none, because Kueue itself suspends and resumes it.
+    """
+    workload = subject_of(evidence).item
+    if not isinstance(workload, Workload | CronJob) or QUEUE_LABEL in workload.metadata.labels:
         return
     action = f"Resume {evidence.subject_name}, unless it was stopped on purpose"
     result = "its controller creates pods again"
-    if owner := item.metadata.controller:
+    if owner := workload.metadata.controller:
         note = Row(Label.NOTE, f"do that in {owner.kind} {owner.name}, which owns it")
         yield ManualStep(action, (note,), result=result).with_check(
             checks.manifest(
                 owner.kind.lower(),
-                f"{item.namespace}/{owner.name}",
+                f"{workload.namespace}/{owner.name}",
                 "a field such as suspend or paused",
             )
         )
     else:
-        edit = Resume(ObjectIdentity.of(item), found.field)
+        edit = Resume(ObjectIdentity.of(workload), diagnosis.field)
         command = edit.step(evidence.pod, evidence.cluster).command
         yield ManualStep(action, command=command, result=result, edits=(edit,))
 
 
-def selects_no_node_steps(found: SelectsNoNode, evidence: Evidence) -> Iterator[ManualStep]:
-    remedy = found.why(evidence)[1]
-    result = f"it gets a pod on {found.node}"
-    item = subject_of(evidence).item
-    node = evidence.cluster.nodes[found.node]
-    assert isinstance(item, DaemonSet)
-    if found.is_finding(evidence):
-        yield from inclusion_steps(remedy, item, node, result)
-    elif not found.label.endswith(("kubernetes.io/os", "kubernetes.io/arch")):
-        yield from inclusion_steps(remedy, item, node, result, ", if it should run there")
+def selects_no_node_steps(diagnosis: SelectsNoNode, evidence: Evidence) -> Iterator[ManualStep]:
+    """Yield how a DaemonSet that excludes every node can get a pod on the closest one."""
+    _, action = diagnosis.why(evidence)
+    result = f"it gets a pod on {diagnosis.node}"
+    daemon_set = subject_of(evidence).item
+    node = evidence.cluster.nodes[diagnosis.node]
+    assert isinstance(daemon_set, DaemonSet)
+    # A DaemonSet for another platform, such as Windows, should not run on these nodes.
+    is_for_other_platform = diagnosis.label.endswith(("kubernetes.io/os", "kubernetes.io/arch"))
+    if diagnosis.is_finding(evidence):  # its selector is misspelt
+        yield from inclusion_steps(action, daemon_set, node, result)
+    elif not is_for_other_platform:
+        yield from inclusion_steps(action, daemon_set, node, result, ", if it should run there")
 
 
-def controller_silent_steps(found: ControllerSilent, evidence: Evidence) -> Iterator[ManualStep]:
-    step = check_step(evidence.actor(*found.needs(evidence)))
+def controller_silent_steps(
+    diagnosis: ControllerSilent, evidence: Evidence
+) -> Iterator[ManualStep]:
+    """Yield the advice to check a controller that has not seen the workload's latest change."""
+    (need,) = diagnosis.needs(evidence)
+    controller = evidence.actor(need)
+    step = check_step(controller)
     yield replace(step, action=f"{step.action}, if this lasts")
 
 
-def jobs_pile_up_steps(found: JobsPileUp, evidence: Evidence) -> Iterator[ManualStep]:
+def jobs_pile_up_steps(diagnosis: JobsPileUp, evidence: Evidence) -> Iterator[ManualStep]:
+    """Yield the advice to delete a CronJob's waiting Jobs, which keep their old template."""
     if subject_of(evidence).state.pending:
-        jobs = inflect(len(found.jobs), "the Job that waits", "the Jobs that wait")
-        command = kubectl("delete", "job", *found.jobs, "-n", evidence.pod.namespace)
+        jobs = inflect(len(diagnosis.jobs), "the Job that waits", "the Jobs that wait")
+        command = kubectl("delete", "job", *diagnosis.jobs, "-n", evidence.pod.namespace)
         yield ManualStep(
             f"Delete {jobs}, if you change the template",
             command=command,
@@ -126,73 +148,85 @@ def jobs_pile_up_steps(found: JobsPileUp, evidence: Evidence) -> Iterator[Manual
         )
 
 
-def pods_not_ready_steps(found: PodsNotReady, evidence: Evidence) -> Iterator[ManualStep]:
-    condition = "" if found.lasts(evidence) else ", if that lasts"
-    for pod, fault in islice(found.faults(evidence), 1):
-        action = f"Find out why pod {pod.name} {fault.state}{condition}"
-        yield replace(
-            reading_step(action, log_command(pod, fault.container), look_for="the last error"),
-            always=True,
-        )
-        if found.in_rollout and fault.container:
-            yield from _stop_old_pod_first(pod, evidence)
-
-
-def _stop_old_pod_first(new: Pod, evidence: Evidence) -> Iterator[ManualStep]:
-    """Yield a strategy without a surge, if the only old pod writes a claim of the crashing one.
-
-    Several replicas would show that the app can share the claim.
-    """
-    item = subject_of(evidence).item
-    pods = progress.active_pods(subject_of(evidence).pods)
-    if not (isinstance(item, Deployment) and item.desired_pods == 1):
+def pods_not_ready_steps(diagnosis: PodsNotReady, evidence: Evidence) -> Iterator[ManualStep]:
+    """Yield the advice to read the log of the first pod that has a known fault, such as crashes."""
+    proviso = "" if diagnosis.lasts(evidence) else ", if that lasts"
+    first_fault = next(diagnosis.faults(evidence), None)
+    if first_fault is None:
         return
-    held = {claim for pod in pods if pod.ready for claim in writable_claims(pod.spec)}
-    if shared := held.intersection(writable_claims(new.spec)):
+    pod, fault = first_fault
+    action = f"Find out why pod {pod.name} {fault.state}{proviso}"
+    step = reading_step(action, log_command(pod, fault.container), look_for="the last error")
+    yield replace(step, always=True)  # keep it even if other advice already says where to look
+    if diagnosis.in_rollout and fault.container:
+        yield from _stop_old_pod_first(pod, evidence)
+
+
+def _stop_old_pod_first(new_pod: Pod, evidence: Evidence) -> Iterator[ManualStep]:
+    """Yield the advice to roll out without a surge, if the old pod may lock the new pod's files.
+
+    That is suspected if a Deployment has one replica, whose Ready pod writes to a claim of the
+    crashing `new_pod`. Several replicas would show that the app can share the claim.
+    """
+    workload = subject_of(evidence).item
+    pods = progress.active_pods(subject_of(evidence).pods)
+    if not (isinstance(workload, Deployment) and workload.desired_pods == 1):
+        return
+    claims_in_use = {claim for pod in pods if pod.ready for claim in writable_claims(pod.spec)}
+    if shared_claims := claims_in_use.intersection(writable_claims(new_pod.spec)):
         yield ManualStep(
             "Let the rollout stop the old pod first (maxSurge 0, maxUnavailable 1), "
-            f"if that pod locks files in claim {min(shared)}",
+            f"if that pod locks files in claim {min(shared_claims)}",
             (Row(Label.HARM, "it stays down if the new pod crashes for another reason"),),
             result="the new pod has the claim to itself",
             remedy=RemedyKind.STRATEGY,
             is_guess=True,
-            edits=(SetStrategy(key_of(item), 0, 1),),
+            edits=(SetStrategy(key_of(workload), 0, 1),),
             in_template=True,
         )
 
 
-def waits_for_old_pod_steps(found: WaitsForOldPod, evidence: Evidence) -> Iterator[ManualStep]:
-    pods = found.pods
+def waits_for_old_pod_steps(diagnosis: WaitsForOldPod, evidence: Evidence) -> Iterator[ManualStep]:
+    """Yield the advice for a StatefulSet whose rollout waits for an old pod that is not Ready.
+
+    With OrderedReady, it replaces no pod until all are Ready, not even the broken one.
+    """
+    old_pods = diagnosis.pods
     yield ManualStep(
-        f"Delete {name_pods(pods, evidence)}, so that the current template applies",
-        command=delete_command(pods),
+        f"Delete {name_pods(old_pods, evidence)}, so that the current template applies",
+        command=delete_command(old_pods),
         result="the rollout goes on, if the current template works",
-        deleted_pods=pods,
+        deleted_pods=old_pods,
         remedy=RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM,
     )
-    yield from pods_not_ready_steps(found, evidence)
+    yield from pods_not_ready_steps(diagnosis, evidence)
 
 
-def pod_name_taken_steps(found: PodNameTaken, evidence: Evidence) -> Iterator[ManualStep]:
-    other = evidence.snapshot.all(Pod)[found.pod]
-    action = "does not go away" if other.terminating else "is there, and delete it if you can"
-    yield reading_step(
-        f"Find out why pod {other.name} {action}",
-        describe_command(other),
-        look_for="its owner and its finalizers",
-    )
+def pod_name_taken_steps(diagnosis: PodNameTaken, evidence: Evidence) -> Iterator[ManualStep]:
+    """Yield the advice for a leftover pod that has the name which a StatefulSet needs."""
+    leftover = evidence.snapshot.all(Pod)[diagnosis.pod]
+    if leftover.terminating:
+        action = f"Find out why pod {leftover.name} does not go away"
+    else:
+        action = f"Find out why pod {leftover.name} is there, and delete it if you can"
+    yield reading_step(action, describe_command(leftover), look_for="its owner and its finalizers")
 
 
-def pods_missing_steps(found: PodsMissing, evidence: Evidence) -> Iterator[ManualStep]:
+def pods_missing_steps(diagnosis: PodsMissing, evidence: Evidence) -> Iterator[ManualStep]:
+    """Yield where to look if pods are missing, unless a kubelet's rejection explains that."""
     if not any(map(is_rejected, subject_of(evidence).pods)):
-        yield _read_more(evidence)
+        yield _read_more_step(evidence)
 
 
-def wants_no_pods_steps(found: WantsNoPods, evidence: Evidence) -> Iterator[ManualStep]:
+def wants_no_pods_steps(diagnosis: WantsNoPods, evidence: Evidence) -> Iterator[ManualStep]:
+    """Yield the advice to scale up a workload with no replicas, unless something else decides.
+
+    For an object of a kind that kschedx does not model, yield only where to look.
+    """
     item = subject_of(evidence).item
     state = subject_of(evidence).state
     if isinstance(item, OtherObject):
-        yield _read_more(evidence)
+        yield _read_more_step(evidence)
     elif isinstance(item, Scalable) and not (state.remark or item.metadata.controller):
         action = f"Scale {object_name(item)} up, unless it was stopped on purpose"
         target = f"{item.kind.lower()}/{item.name}", "-n", item.namespace
@@ -200,17 +234,23 @@ def wants_no_pods_steps(found: WantsNoPods, evidence: Evidence) -> Iterator[Manu
         yield ManualStep(action, command=command, result=f"{item.name} gets a pod")
 
 
-def no_pending_pod_steps(found: NoPendingPod, evidence: Evidence) -> Iterator[ManualStep]:
+def no_pending_pod_steps(diagnosis: NoPendingPod, evidence: Evidence) -> Iterator[ManualStep]:
+    """Yield the next questions to ask, if a node or a budget keeps no pod Pending.
+
+    Those are why a waiting pod does not get the node, and what a drain would do.
+    """
     item = subject_of(evidence).item
-    pods = progress.active_pods(subject_of(evidence).pods)
-    node = item.name if isinstance(item, Node) else next((p.spec.node_name for p in pods), "")
-    waiting = sorted(evidence.cluster.waiting.items()) if isinstance(item, Node) else ()
-    may_use = (
-        key for key, pod in waiting if node in TargetPools(pod.pod, evidence.cluster).open_nodes
-    )
-    if key := next(may_use, ""):
-        command = kschedx("why", key, options=[f"--node={node}"])
-        yield reading_step(f"See why {key} does not get this node", command)
+    if isinstance(item, Node):
+        node = item.name
+        for key, waiting in sorted(evidence.cluster.waiting.items()):
+            if node in TargetPools(waiting.pod, evidence.cluster).open_nodes:
+                command = kschedx("why", key, options=[f"--node={node}"])
+                yield reading_step(f"See why {key} does not get this node", command)
+                break
+    else:
+        pods = progress.active_pods(subject_of(evidence).pods)
+        node = pods[0].spec.node_name if pods else ""
+    # A drain can be simulated only if the input omits no fields.
     if node and isinstance(item, Node | PodDisruptionBudget) and not evidence.snapshot.unknown:
         command = kschedx("simulate-drain", node, options=["--ignore-daemonsets"])
         yield reading_step(f"See what a drain of {node} would do", command)
@@ -220,9 +260,10 @@ def no_pending_pod_steps(found: NoPendingPod, evidence: Evidence) -> Iterator[Ma
 
 
 def dead_node_steps(
-    found: HeldByDeadNode | PodsOnDeadNode | OnDeadNode, evidence: Evidence
+    diagnosis: HeldByDeadNode | PodsOnDeadNode | OnDeadNode, evidence: Evidence
 ) -> Iterator[ManualStep]:
-    node = found.nodes[0]
+    """Yield the two ways out: bring the node back, or declare it out of service."""
+    node = diagnosis.nodes[0]
     yield ManualStep(
         f"Bring {node} back: repair its machine, its network or its kubelet",
         confirm=kubectl("describe", "node", node),
