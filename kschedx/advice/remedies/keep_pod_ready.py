@@ -1,4 +1,10 @@
-"""Keep a Ready pod through a change that would stop all pods of a workload for a time."""
+"""Proposes fixes for a change that would leave a workload without a Ready pod for a time.
+
+For example, a drain evicts the only replica of a Deployment, and a restart on another node
+beforehand avoids the outage. A `Goal` is the task of removing one such risk from the user's change.
+The edits proposed here become a fix only if the change, simulated again with them, no longer has
+the risk.
+"""
 
 from collections.abc import Iterator
 from typing import ClassVar, Final
@@ -34,7 +40,9 @@ class SpreadReplicas(PodEdit):
 
     topology_key: str
     labels: tuple[tuple[str, str], ...]
+    """The labels that select the workload's pods, as (key, value)."""
     revision_label: str
+    """The label that tells the workload's revisions apart, such as "pod-template-hash"."""
 
     @property
     def message(self) -> str:
@@ -53,9 +61,9 @@ class SpreadReplicas(PodEdit):
             node_taints_policy="Honor",  # a cordoned or dead node must not hold up a replacement
             match_label_keys=(self.revision_label,),
         )
-        rules = pod.spec.topology_spread_constraints
-        others = (each for each in rules if each.topology_key != self.topology_key)
-        return pod.with_spec(topology_spread_constraints=(*others, rule))
+        old_rules = pod.spec.topology_spread_constraints
+        kept_rules = (old for old in old_rules if old.topology_key != self.topology_key)
+        return pod.with_spec(topology_spread_constraints=(*kept_rules, rule))
 
 
 class CreateBudget(Edit):
@@ -83,14 +91,14 @@ class CreateBudget(Edit):
         return cluster.with_objects([PodDisruptionBudget(metadata=metadata, spec=spec)])
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
-        place = self.owner.name, "-n", self.owner.namespace
-        selector = ",".join(map("=".join, self.labels))
-        command = kubectl("create", "pdb", *place, f"--selector={selector}", "--max-unavailable=1")
+        target = (self.owner.name, "-n", self.owner.namespace)
+        selector = ",".join(f"{key}={value}" for key, value in self.labels)
+        command = kubectl("create", "pdb", *target, f"--selector={selector}", "--max-unavailable=1")
         return Step(self.code, self.message, command=command)
 
 
 class AddReplica(AddReplicaForDrain):
-    """An edit that adds one replica for good."""
+    """An edit that adds one replica permanently, and not only for the time of a drain."""
 
     code: ClassVar[str] = "add-replica"
     usual_kind: ClassVar[RemedyKind] = RemedyKind.STEP_ASIDE
@@ -115,44 +123,72 @@ class StartNewPodsFirst(SetStrategy):
         return "let the rollout start a new pod first (maxSurge 1, maxUnavailable 0)"
 
 
-def _for_outage(goal: Goal) -> Iterator[Edits]:
-    """Yield the ways to keep a Ready pod: a strategy, a budget, a restart, spreading, a replica."""
-    item = goal.item()
+def _propose_for_outage(goal: Goal) -> Iterator[Edits]:
+    """Yield the sets of edits that may keep a pod of the workload Ready during the change.
+
+    If the change rolls the workload out, that is another strategy. Otherwise it is a restart on
+    other nodes, a PodDisruptionBudget, a topology spread constraint, or one more replica.
+    """
+    workload = goal.item()
     world = goal.run.world
-    if not isinstance(item, Rollable) or item.members or item.one_per_node or not item.selector:
+    if not isinstance(workload, Rollable):
         return
-    key = key_of(item)
-    labels = tuple(sorted(item.selector.match_labels.items()))
-    is_deployment = item.uses_replica_sets and not is_custom_workload(item.kind)
-    if goal.owner in world.subjects:
+    # `members` marks the custom resource of an operator, and `one_per_node` a DaemonSet.
+    if workload.members or workload.one_per_node or not workload.selector:
+        return
+    key = key_of(workload)
+    labels = tuple(sorted(workload.selector.match_labels.items()))
+    is_deployment = workload.uses_replica_sets and not is_custom_workload(workload.kind)
+    if goal.owner in world.subjects:  # the change edits this workload itself
         if is_deployment:
-            yield (StartNewPodsFirst(key, 1, 0),)
+            yield (StartNewPodsFirst(key, max_surge=1, max_unavailable=0),)
         return
-    pods = active_pods_of(goal.owner, world.initial.store)
-    nodes = (
-        tuple(sorted(changed_nodes(goal) & goal.cluster.nodes.keys()))
-        if not world.failed_nodes
-        else ()
-    )
-    has_budget = any(
-        world.initial.budgets.of(live.pod) for live in pods
-    ) or key in goal.cluster.snapshot.all(PodDisruptionBudget)
-    drain = drain_in(goal.run)
-    budget = (CreateBudget(goal.owner, labels),) if drain and labels and not has_budget else ()
-    if drain and drain.maintenance.replacement:
-        nodes = ()  # an upgrade takes its nodes in turn
-    spread = (
-        (SpreadReplicas(ZONE if world.lost_zones else HOSTNAME, labels, item.revision_label),)
-        if labels
-        else ()
-    )
+
+    nodes = _nodes_to_cordon(goal)
+    budget_edits = _missing_budget(goal, key, labels)
+    spread_edits: Edits = ()
+    if labels:
+        topology_key = ZONE if world.lost_zones else HOSTNAME
+        spread_edits = (SpreadReplicas(topology_key, labels, workload.revision_label),)
+
     if is_deployment and nodes:
-        yield (RestartElsewhere(item.kind, key, nodes=nodes),)
-    if item.replicas > 1:
-        yield from (budget, spread)
-    if is_deployment and (item.replicas == 1 or not goal.working):
-        more = AddReplica(item.kind, key, item.replicas, item.replicas + 1, nodes=nodes)
-        yield (more,) if nodes else (*spread, more, *budget)
+        yield (RestartElsewhere(workload.kind, key, nodes=nodes),)
+    if workload.replicas > 1:
+        yield budget_edits
+        yield spread_edits
+    # A workload with several replicas gets one more only if no fix has worked so far.
+    if is_deployment and (workload.replicas == 1 or not goal.working):
+        add = AddReplica(workload.kind, key, workload.replicas, workload.replicas + 1, nodes=nodes)
+        yield (add,) if nodes else (*spread_edits, add, *budget_edits)
 
 
-REMEDY: Final = Remedy(against_risk={RiskCode.OUTAGE: _for_outage})
+def _nodes_to_cordon(goal: Goal) -> tuple[str, ...]:
+    """Return the nodes that the change takes away, and that a new pod must therefore avoid.
+
+    The result is empty if these nodes cannot be cordoned beforehand.
+    """
+    if goal.run.world.failed_nodes:
+        return ()  # nobody knows in advance which node will fail
+    drain = drain_in(goal.run)
+    if drain and drain.maintenance.replacement:
+        return ()  # an upgrade takes its nodes in turn
+    return tuple(sorted(changed_nodes(goal) & goal.cluster.nodes.keys()))
+
+
+def _missing_budget(goal: Goal, key: str, labels: tuple[tuple[str, str], ...]) -> Edits:
+    """Return the edit that creates a PodDisruptionBudget for the workload `key`.
+
+    The result is empty unless the change is a drain, the workload's selector has `labels`, and no
+    budget covers its pods or has its name.
+    """
+    initial = goal.run.world.initial
+    pods = active_pods_of(goal.owner, initial.store)
+    is_covered = any(initial.budgets.of(live.pod) for live in pods)
+    if is_covered or key in goal.cluster.snapshot.all(PodDisruptionBudget):
+        return ()
+    if drain_in(goal.run) and labels:
+        return (CreateBudget(goal.owner, labels),)
+    return ()
+
+
+REMEDY: Final = Remedy(against_risk={RiskCode.OUTAGE: _propose_for_outage})

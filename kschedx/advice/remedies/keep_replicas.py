@@ -1,4 +1,9 @@
-"""Settle who sets the replicas of a workload: its manifest or its autoscaler."""
+"""Proposes fixes for a change that overwrites a workload's replicas, or that an HPA would undo.
+
+For example, a manifest says `replicas: 2` while an autoscaler has scaled the Deployment to 10.
+Either the manifest leaves the number as it is, or the autoscaler gets limits that keep the new
+number. A `Goal` is the task of removing one risk from the user's change.
+"""
 
 from collections.abc import Iterator
 from typing import Final
@@ -18,40 +23,51 @@ from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.snapshot import key_of
 
 
-def _for_replicas(goal: Goal) -> Iterator[Edits]:
-    """Yield the ways to settle who sets the replicas: the manifest or the autoscaler."""
+def _propose_for_changed_replicas(goal: Goal) -> Iterator[Edits]:
+    """Yield an edit of the manifest that keeps the old replicas, and one of the HPA's limits."""
     old = goal.run.world.initial.store.workloads.get(goal.owner)
     new = goal.item()
     if old is None or not isinstance(new, Scalable) or old.replicas == new.replicas:
         return
     script = as_script_run(goal.run)
-    writers = (
-        end.command.verb for end in (script.ends if script else ()) if goal.owner in end.subjects
-    )
-    is_by_manifest = goal.options.before is not None or not {"scale", "patch"}.issuperset(writers)
+    is_by_manifest = goal.options.before is not None or _is_set_by_manifest(goal.owner, script)
     scaler = scaler_of(ObjectIdentity.of(new), goal.cluster.snapshot)
-    stated = None if script and _lacks_replicas(goal.owner, script) else new.replicas
-    if is_by_manifest and new.replicas < old.replicas:
-        yield (KeepReplicas(goal.owner, stated, old.replicas, scaler is not None),)
-    if stated and scaler:
-        limits = new.replicas, max(new.replicas, scaler.maximum)
-        if new.replicas < old.replicas:
-            limits = min(new.replicas, scaler.minimum), new.replicas
-        yield (SetScalerLimits(key_of(scaler), *limits),)
+    stated_replicas = None if script and _lacks_replicas(goal.owner, script) else new.replicas
+    scales_down = new.replicas < old.replicas
+
+    if is_by_manifest and scales_down:
+        yield (KeepReplicas(goal.owner, stated_replicas, old.replicas, scaler is not None),)
+    if stated_replicas and scaler:
+        # The new number becomes the limit that stops the autoscaler from going back.
+        if scales_down:
+            minimum = min(new.replicas, scaler.minimum)
+            maximum = new.replicas
+        else:
+            minimum = new.replicas
+            maximum = max(new.replicas, scaler.maximum)
+        yield (SetScalerLimits(key_of(scaler), minimum, maximum),)
+
+
+def _is_set_by_manifest(owner: Owner, script: SimulatedScript | None) -> bool:
+    """Return whether a command other than kubectl scale or patch changes the workload."""
+    if not script:
+        return False
+    verbs = (end.command.verb for end in script.ends if owner in end.subjects)
+    return any(verb not in ("scale", "patch") for verb in verbs)
 
 
 def _lacks_replicas(owner: Owner, script: SimulatedScript) -> bool:
-    """Return whether a workload's manifest does not state its replicas."""
-    named = (write.named for end in script.ends for write in end.request.writes)
+    """Return whether the script writes a manifest of the workload without `spec.replicas`."""
+    written_objects = (write.named for end in script.ends for write in end.request.writes)
     return any(
-        each
-        and each.manifest
-        and each.address == ObjectName(*owner)
-        and value_at(each.manifest, "spec.replicas") is None
-        for each in named
+        written
+        and written.manifest
+        and written.address == ObjectName(*owner)
+        and value_at(written.manifest, "spec.replicas") is None
+        for written in written_objects
     )
 
 
 REMEDY: Final = Remedy(
-    against_risk=dict.fromkeys((RiskCode.REMOVED, RiskCode.UNDONE), _for_replicas)
+    against_risk=dict.fromkeys((RiskCode.REMOVED, RiskCode.UNDONE), _propose_for_changed_replicas)
 )

@@ -1,4 +1,9 @@
-"""Give a node the label that the pod selects, or that its topology rules need."""
+"""Proposes to give a node the label that a pod selects, or that its topology rules need.
+
+For example, a pod has the nodeSelector `disk=ssd`, and no node has that label. The edit is then
+`kubectl label node n1 disk=ssd`. The functions here only propose edits. A later step simulates
+them, and offers those that work as fixes.
+"""
 
 from collections.abc import Iterator
 from typing import Final
@@ -25,7 +30,7 @@ _MAX_LABEL_VALUES: Final = 8
 """An edit that labels nodes with more distinct values would be hard to read."""
 
 
-_SAME_LABELS: Final = {
+_EQUIVALENT_LABELS: Final = {
     ZONE: (
         BETA_ZONE,
         "topology.ebs.csi.aws.com/zone",
@@ -43,15 +48,20 @@ An example is "topology.gke.io/zone" for the zone key. The most common label com
 """
 
 
-_MAX_VALUES: Final = 3
+_MAX_SELECTED_VALUES: Final = 3
+"""`labels_for_all` gives up if the waiting pods select more values of one key than this."""
 
 
 _MAX_NODES_TRIED: Final = 10
+"""`labels_for_all` looks only at this many nodes, in the order of their names."""
 
 
-def _for_mismatch(cause: NodeAffinityMismatch, on: PodAndRejectingNode) -> Iterator[Edit]:
-    if has_data_on_node(on.pod.pod):
-        return
+def _label_for_selector(
+    cause: NodeAffinityMismatch, rejected: PodAndRejectingNode
+) -> Iterator[Edit]:
+    """Yield a label for each requirement of the pod's selector or affinity that the node fails."""
+    if has_data_on_node(rejected.pod.pod):
+        return  # the label would send the pod to a node that lacks its data
     for failed in cause.failed:
         if failed.operator == "Exists":
             value = "true"
@@ -59,14 +69,15 @@ def _for_mismatch(cause: NodeAffinityMismatch, on: PodAndRejectingNode) -> Itera
             value = failed.values[0]
         else:
             continue
+        # "metadata.name" comes from matchFields. It is the node's name, and not a label.
         if failed.key != "metadata.name" and is_label(failed.key, value):
-            yield LabelNode(on.node.name, failed.key, value)
+            yield LabelNode(rejected.node.name, failed.key, value)
 
 
-def _for_topology_key(
-    cause: SpreadLabelMissing | AffinityLabelMissing, on: PodAndRejectingNode
+def _label_for_topology_key(
+    cause: SpreadLabelMissing | AffinityLabelMissing, rejected: PodAndRejectingNode
 ) -> Iterator[Edit]:
-    return missing_labels(cause.topology_key, on.cluster)
+    return missing_labels(cause.topology_key, rejected.cluster)
 
 
 def missing_labels(key: str, cluster: ClusterView) -> Iterator[LabelNodes]:
@@ -80,8 +91,8 @@ def missing_labels(key: str, cluster: ClusterView) -> Iterator[LabelNodes]:
     values = tuple[tuple[str, str], ...]()
     if key == HOSTNAME:
         values = tuple((node.name, node.name) for node in nodes)
-    for label in _SAME_LABELS.get(key, ()):
-        copied = tuple((n.name, n.labels[label]) for n in nodes if n.labels.get(label))
+    for label in _EQUIVALENT_LABELS.get(key, ()):
+        copied = tuple((node.name, node.labels[label]) for node in nodes if node.labels.get(label))
         if copied:
             source = label
             values = copied
@@ -90,69 +101,95 @@ def missing_labels(key: str, cluster: ClusterView) -> Iterator[LabelNodes]:
         yield LabelNodes(key, values, source)
 
 
-def _for_other_values(incident: Incident) -> Iterator[Proposal]:
-    """Replace the fix that labels one node, if other pods wait for other values of its key."""
+def _label_for_all_waiting_pods(incident: Incident) -> Iterator[Proposal]:
+    """Replace a fix that labels one node, if other pods wait for other values of the same key.
+
+    The new fix labels one node for each value. It is yielded only if it works and does no more
+    harm than the fix that it replaces.
+    """
     evidence = incident.evidence
     if evidence is None or incident.outcomes is None or incident.waiting_is_enough:
         return
     for fix in list(incident.fixes):
         edit = fix.edits[0]
-        is_single_label = isinstance(edit, LabelNode) and len(fix.edits) == 1
-        if not (is_single_label and fix.complete) or fix.advice or fix.harm:
+        if not isinstance(edit, LabelNode) or len(fix.edits) != 1:
             continue
-        assert isinstance(edit, LabelNode)
+        if not fix.complete or fix.advice or fix.harm:
+            continue
         edits = labels_for_all(edit, evidence.pod, evidence.cluster, incident.scheduler)
         if not edits or not all(map(incident.can_make, edits)):
             continue
-        whole = incident.tested(Candidate(edits))
-        if whole.complete and whole.losses() <= fix.losses():
+        fix_for_all = incident.tested(Candidate(edits))
+        if fix_for_all.complete and fix_for_all.losses() <= fix.losses():
             incident.withdraw(fix)
-            yield whole
+            yield fix_for_all
 
 
 def labels_for_all(edit: LabelNode, pod: Pod, cluster: ClusterView, scheduler: Scheduler) -> Edits:
-    """Return a node for each value that pods wait for, if no node has the key; else nothing.
+    """Return edits that label one node for each value of `edit.key` that waiting pods select.
 
-    All these pods get the same answer, so that no fix overwrites the label of another.
+    `edit` is the label that `pod` needs. If one pod selects `team=a` and another `team=b`, both get
+    the same answer, so that the fix for one does not overwrite the label for the other. The result
+    is empty if a node has the key already, or if fewer than two values get a node.
     """
     key = edit.key
-    waiting = (view.pod for view in cluster.waiting.values())
-    pods = {e.spec.node_selector[key]: e for e in waiting if key in e.spec.node_selector}
-    pods[edit.value] = pod
-    if not 1 < len(pods) <= _MAX_VALUES or any(key in n.labels for n in cluster.nodes.values()):
+    pod_by_value = {}
+    for waiting in cluster.waiting.values():
+        node_selector = waiting.pod.spec.node_selector
+        if key in node_selector:
+            pod_by_value[node_selector[key]] = waiting.pod
+    pod_by_value[edit.value] = pod
+    if not 1 < len(pod_by_value) <= _MAX_SELECTED_VALUES:
         return ()
-    free = sorted(cluster.nodes)[:_MAX_NODES_TRIED]
+    if any(key in node.labels for node in cluster.nodes.values()):
+        return ()
+
+    unlabelled_nodes = sorted(cluster.nodes)[:_MAX_NODES_TRIED]
     edits = []
-    for value, selecting in sorted(pods.items()):
-        labels = (LabelNode(name, key, value) for name in free)
-        if label := next((e for e in labels if _opens(e, selecting, cluster, scheduler)), None):
-            free.remove(label.node)
-            edits.append(label)
-    return tuple(edits) if edits[1:] else ()
+    for value, selecting_pod in sorted(pod_by_value.items()):
+        for node_name in unlabelled_nodes:
+            label = LabelNode(node_name, key, value)
+            if _lets_pod_onto_node(label, selecting_pod, cluster, scheduler):
+                unlabelled_nodes.remove(node_name)
+                edits.append(label)
+                break
+    return tuple(edits) if len(edits) > 1 else ()
 
 
-def _opens(edit: LabelNode, pod: Pod, cluster: ClusterView, scheduler: Scheduler) -> bool:
+def _lets_pod_onto_node(
+    edit: LabelNode, pod: Pod, cluster: ClusterView, scheduler: Scheduler
+) -> bool:
+    """Return whether the pod fits the node once it has the label, and the label does no harm."""
     after = edit.apply_to_cluster(cluster)
     fits = edit.node in scheduler.place(after.view(pod), after).feasible
     return fits and not forbidden_reason((edit,), pod, cluster)
 
 
 def spreads_label(candidate: Candidate, problem: ProblemFacts) -> bool:
-    """Return whether it copies the label of other nodes, for a new selector that is to blame."""
+    """Return whether a fix copies a label of other nodes, only to satisfy a new selector.
+
+    Such a label sets those nodes apart. If a recent change has added the selector, the selector is
+    the likelier mistake. The rule "label-of-other-nodes" then moves the fix to --details.
+    """
+    # `culprit` is the change that is to blame, and `earlier` is the pod template before it.
     if not (problem.cluster and problem.culprit and problem.earlier) or candidate.repairs_cause:
         return False
-    labels = {(edit.key, edit.value) for edit in candidate.edits if isinstance(edit, LabelNode)}
-    labels.update(*(edit.labels for edit in candidate.edits if isinstance(edit, AddNode)))
-    labels -= problem.earlier.spec.node_selector.items()
+    added_labels: set[tuple[str, str]] = set()
+    for edit in candidate.edits:
+        if isinstance(edit, LabelNode):
+            added_labels.add((edit.key, edit.value))
+        elif isinstance(edit, AddNode):
+            added_labels.update(edit.labels)
+    new_labels = added_labels - problem.earlier.spec.node_selector.items()
     nodes = problem.cluster.nodes.values()
-    return any(node.labels.get(key) == value for key, value in labels for node in nodes)
+    return any(node.labels.get(key) == value for key, value in new_labels for node in nodes)
 
 
 REMEDY: Final = Remedy(
-    revise=_for_other_values,
+    revise=_label_for_all_waiting_pods,
     against_rejection={
-        NodeAffinityMismatch: _for_mismatch,
-        SpreadLabelMissing: _for_topology_key,
-        AffinityLabelMissing: _for_topology_key,
+        NodeAffinityMismatch: _label_for_selector,
+        SpreadLabelMissing: _label_for_topology_key,
+        AffinityLabelMissing: _label_for_topology_key,
     },
 )

@@ -1,13 +1,16 @@
-"""Lower a request of the pod, so that it fits a node or a quota.
+"""Proposes a lower resource request, so that a pod fits a node, a ResourceQuota or a LimitRange.
 
-A cut of over a quarter is on a card only if no empty node could hold the request, or if the
-workload's own change has raised it. No cut goes below twice the measured use, except to keep what
-the workload ran with. The earlier value is proposed by `put_back.py`, and a cut that the use
-justifies by `lower_idle_request`.
+A "cut" is an edit that lowers one request, such as a container's cpu from 2 to 1500m. The first
+half of this file proposes cuts. The second half has the tests by which `advice/rules.py` holds a
+cut back. A cut of over a quarter is shown by default only if no empty node could hold the request,
+or if the workload's own change has raised it. No cut goes below twice the measured use, except to
+keep what the workload ran with.
+
+`put_back.py` proposes the request from before a change, and `lower_idle_request` proposes a cut
+that the measured use justifies.
 """
 
 from collections.abc import Iterator, Sequence
-from functools import partial
 from typing import Final
 
 from kschedx.advice.candidate import Candidate
@@ -69,164 +72,217 @@ _NEARLY_USED_UP: Final = 0.8
 """If pods use more than this share of an earlier request, it may have been raised for a reason."""
 
 
-def _for_full_node(cause: InsufficientResource, on: PodAndRejectingNode) -> Iterator[Edit]:
+def _cuts_for_full_node(
+    cause: InsufficientResource, rejected: PodAndRejectingNode
+) -> Iterator[Edit]:
+    """Yield the edits with which the pod needs less of the resource that the node lacks."""
     free = cause.allocatable - cause.used
-    pod = on.pod.pod
-    edits = (
+    pod = rejected.pod.pod
+    cluster = rejected.cluster
+    edits_of_whole_pod = (
         InitStepsFirst.of(pod),
-        LowerPodRequest.of(pod, cause.resource, free, on.cluster),
+        LowerPodRequest.of(pod, cause.resource, free, cluster),
         LowerOverhead.of(pod, cause.resource, cause.short_by() or 0),
     )
-    yield from filter(None, edits)
-    if free > 0:
-        for container in _largest_containers(pod, cause.resource):
-            edit = largest_request(
-                pod,
-                container,
-                cause.resource,
-                lambda tried: on.cluster.view(tried).spec_requests.get(cause.resource, 0) - free,
-                followers_of(pod, container.name, on.cluster.snapshot),
-            )
-            if edit is not None:
-                edit = replace(edit, keeps_limit=bool(operator_of_pod(pod, on.cluster.snapshot)))
-                yield from filter(None, [_where_request_is_set(edit, on)])
+    yield from filter(None, edits_of_whole_pod)
+    if free <= 0:
+        return
+
+    def excess_of(edited_pod: Pod) -> int:
+        return cluster.view(edited_pod).spec_requests.get(cause.resource, 0) - free
+
+    for container in _largest_containers(pod, cause.resource):
+        followers = followers_of(pod, container.name, cluster.snapshot)
+        cut = largest_request(pod, container, cause.resource, excess_of, followers)
+        if cut is None:
+            continue
+        cut = replace(cut, keeps_limit=bool(operator_of_pod(pod, cluster.snapshot)))
+        if edit := _cut_where_request_is_set(cut, rejected):
+            yield edit
 
 
 def _largest_containers(pod: Pod, resource: str) -> list[Container]:
+    """Return the containers that request most of the resource, in their order in the pod."""
     containers = (*pod.spec.containers, *pod.spec.init_containers)
-    requested = [
-        scheduler_amount(resource, container.resources.requests.get(resource, 0))
-        for container in containers
-    ]
-    places = sorted(range(len(containers)), key=lambda place: -requested[place])
-    return [containers[place] for place in sorted(places[:_MAX_CONTAINERS])]
+    requests = [_container_request(container, resource) for container in containers]
+    largest_first = sorted(range(len(containers)), key=lambda index: -requests[index])
+    return [containers[index] for index in sorted(largest_first[:_MAX_CONTAINERS])]
 
 
-def _where_request_is_set(edit: LowerRequest, on: PodAndRejectingNode) -> Edit | None:
+def _container_request(container: Container, resource: str) -> int:
+    """Return the request in millicores for cpu and in whole units otherwise; 0 if there is none."""
+    return scheduler_amount(resource, container.resources.requests.get(resource, 0))
+
+
+def _cut_where_request_is_set(edit: LowerRequest, rejected: PodAndRejectingNode) -> Edit | None:
     """Return an edit that lowers a resource request in the place where the request is set.
 
     Normally that is `edit` itself. If a VerticalPodAutoscaler would overwrite the lower request, it
-    is an edit that limits the autoscaler instead. Nothing limits its startup boost.
+    is an edit that limits the autoscaler instead. Return None for a cpu request that includes the
+    autoscaler's startup boost, which nothing limits.
     """
-    pod = on.pod.pod
-    updates = VpaUpdates.of(on.pod.pod)
+    pod = rejected.pod.pod
+    updates = VpaUpdates.of(pod)
     if not updates.has_set(pod, edit.container, edit.resource):
         return edit
     if edit.resource == CPU and has_startup_boost(pod):
         return None
-    workload = template_owner(on.pod.pod, on.cluster.snapshot)
+    workload = template_owner(pod, rejected.cluster.snapshot)
     if workload is not None:
         for container in workload.template.spec.containers:
-            written = scheduler_amount(
-                edit.resource, container.resources.requests.get(edit.resource, 0)
-            )
-            if (container.name, written) == (edit.container, edit.before):
-                return edit
+            template_request = _container_request(container, edit.resource)
+            if container.name == edit.container and template_request == edit.before:
+                return edit  # the pod still has the template's amount
     return CapRequest(
         edit.resource, edit.before, edit.after, edit.container, pod.namespace, updates.autoscaler
     )
 
 
-def _for_refusal(refusal: CreationRefusal, item: Workload, admission: Admission) -> Iterator[Edit]:
+def _cut_for_refusal(
+    refusal: CreationRefusal, workload: Workload, admission: Admission
+) -> Iterator[Edit]:
     """Yield the cut with which the pods fit into a quota, or below the maximum of a LimitRange."""
     if isinstance(refusal, QuotaRefusal) and refusal.need:
-        if cut := cut_for_quota(refusal, item, admission, pods_in_rollout(item, admission)):
+        if cut := cut_for_quota(refusal, workload, admission, pods_in_rollout(workload, admission)):
             yield cut
     elif isinstance(refusal, ResourceRefusal) and "requests" in refusal.accepted:
-        container = refused_container(refusal, next_pod_of(item, admission))
+        container = refused_container(refusal, next_pod_of(workload, admission))
         if container is None:
             return
         resource = refusal.resource
-        before = scheduler_amount(resource, container.resources.requests.get(resource, 0))
+        before = _container_request(container, resource)
         after = scheduler_amount(resource, refusal.accepted["requests"])
         if after < before:
             cut = LowerRequest(resource, before, after, container.name)
-            is_deep = after * 2 < before
-            yield _as_in_running_pods(cut, pods_of(admission.snapshot, item)) if is_deep else cut
+            # A cut to less than half counts as harmful, unless running pods show that it is enough.
+            if after * 2 < before:
+                cut = _match_running_pods(cut, pods_of(admission.snapshot, workload))
+            yield cut
 
 
 def was_too_little(cut: LowerRequest, pod: Pod, cluster: ClusterView) -> bool:
-    """Return whether the workload's pods show that the cut's earlier amount was not enough."""
+    """Return whether the workload's pods show that an earlier request was not enough.
+
+    `cut` would go back to that request. It was too low if the pods use most of it, or, for memory,
+    if the container was OOMKilled.
+    """
     use = ContainerUse.of(pod, cut.container, cut.resource, cluster)
     if use is not None and use.highest > _NEARLY_USED_UP * cut.after:
         return True
-    item = template_owner(pod, cluster.snapshot)
-    pods = pods_of(cluster.snapshot, item) if item and cut.resource == MEMORY else ()
-    return any(was_oom_killed(each, cut.container) for each in pods)
+    workload = template_owner(pod, cluster.snapshot)
+    if not workload or cut.resource != MEMORY:
+        return False
+    replicas = pods_of(cluster.snapshot, workload)
+    return any(was_oom_killed(replica, cut.container) for replica in replicas)
 
 
-def pods_in_rollout(item: Workload, admission: Admission) -> int:
+def pods_in_rollout(workload: Workload, admission: Admission) -> int:
     """Return how many pods the workload has at most, while it replaces them."""
-    has_pods = bool(active_pods(pods_of(admission.snapshot, item)))
-    surge = item.surge_pods if isinstance(item, Rollable) and has_pods else 0
-    return item.desired_pods + surge
+    has_pods = bool(active_pods(pods_of(admission.snapshot, workload)))
+    surge = workload.surge_pods if isinstance(workload, Rollable) and has_pods else 0
+    return workload.desired_pods + surge
 
 
-def _as_in_running_pods(edit: LowerRequest, pods: Sequence[Pod]) -> LowerRequest:
-    """Back a deep cut by the Ready pods, if they need no more than is left."""
-    containers = (each for pod in pods if pod.ready for each in containers_of(pod.spec))
-    requests = (each.resources.requests for each in containers if each.name == edit.container)
-    most = max(
-        (scheduler_amount(edit.resource, each.get(edit.resource, 0)) for each in requests),
-        default=0,
-    )
-    is_enough = 0 < most <= edit.after
-    return replace(edit, after=most, as_in="its running pods request") if is_enough else edit
+def _match_running_pods(cut: LowerRequest, pods: Sequence[Pod]) -> LowerRequest:
+    """Return a cut to the amount that the Ready pods request, with them as its evidence.
+
+    Return `cut` unchanged if they request more than it leaves, or nothing at all.
+    """
+    requests = []
+    for pod in pods:
+        if not pod.ready:
+            continue
+        for container in containers_of(pod.spec):
+            if container.name == cut.container:
+                requests.append(_container_request(container, cut.resource))
+    highest_request = max(requests, default=0)
+    if 0 < highest_request <= cut.after:
+        return replace(cut, after=highest_request, as_in="its running pods request")
+    return cut
 
 
 def cut_for_quota(
-    refusal: QuotaRefusal, item: Workload, admission: Admission, count: int
+    refusal: QuotaRefusal, workload: Workload, admission: Admission, pod_count: int
 ) -> LowerRequest | None:
-    """Return the cut of the largest container with which `count` pods fit into the quota."""
+    """Return the cut of the largest container with which `pod_count` pods fit into the quota.
+
+    Return None if the quota is not for cpu or memory requests, or if no such cut is enough.
+    """
     snapshot = admission.snapshot
-    resource = refusal.resource
-    name = resource.removeprefix("requests.")
-    new = next_pod_of(item, admission)
-    spec = new.spec
-    overwritten = {addition.container for addition in additions_of(new)}
-    written = [container for container in spec.containers if container.name not in overwritten]
-    if name not in (CPU, MEMORY) or not written:
+    resource = refusal.resource.removeprefix("requests.")
+    new_pod = next_pod_of(workload, admission)
+    # A cut in the template does not reach a container that admission injects or changes.
+    set_by_admission = {addition.container for addition in additions_of(new_pod)}
+    editable = [each for each in new_pod.spec.containers if each.name not in set_by_admission]
+    if resource not in (CPU, MEMORY) or not editable:
         return None
-    pods = active_pods(pods_of(snapshot, item))
+
+    # The new pods replace the workload's present ones, so the share of those counts as free.
+    pods = active_pods(pods_of(snapshot, workload))
     views = (PodView.of(pod, Accounting.of(admission.server)) for pod in pods)
-    hard = full_amount(name, snapshot.all(ResourceQuota)[refusal.quota].spec.hard[resource])
-    room = hard - refusal.used + sum(quota_use(view, resource) for view in views)
-    before, container = max(
-        (scheduler_amount(name, each.resources.requests.get(name, 0)), each.name)
-        for each in written
+    quota = snapshot.all(ResourceQuota)[refusal.quota]
+    hard = full_amount(resource, quota.spec.hard[refusal.resource])
+    room = hard - refusal.used + sum(quota_use(view, refusal.resource) for view in views)
+    before, container_name = max(
+        (_container_request(container, resource), container.name) for container in editable
     )
-    share = room // max(count, 1)
-    if any(
-        scheduler_amount(name, c.resources.requests.get(name, 0)) > share
-        for c in spec.init_containers
-    ):
+    room_per_pod = room // max(pod_count, 1)
+    # A pod counts with at least its largest init container, whatever the others request.
+    init_containers = new_pod.spec.init_containers
+    if any(_container_request(container, resource) > room_per_pod for container in init_containers):
         return None
-    most = share - (refusal.need - before)
-    amounts = (after for after in lower_requests(name, before) if after <= most < before)
-    own = (each.resources for each in item.template.spec.containers if each.name == container)
-    is_default = any(name not in each.requests and name not in each.limits for each in own)
-    lower = partial(LowerRequest, name, before, container=container, replaces_default=is_default)
-    return next(map(lower, amounts), None)
+
+    needed_by_rest_of_pod = refusal.need - before
+    room_for_container = room_per_pod - needed_by_rest_of_pod
+    is_default = _has_default_request(workload, container_name, resource)
+    for after in lower_requests(resource, before):
+        if after <= room_for_container < before:
+            return LowerRequest(
+                resource, before, after, container=container_name, replaces_default=is_default
+            )
+    return None
 
 
-def lower_without_surge(refusal: CreationRefusal, item: Workload, admission: Admission) -> Edits:
+def _has_default_request(workload: Workload, container_name: str, resource: str) -> bool:
+    """Return whether the template leaves the container's request to a LimitRange's default."""
+    return any(
+        resource not in container.resources.requests and resource not in container.resources.limits
+        for container in workload.template.spec.containers
+        if container.name == container_name
+    )
+
+
+def lower_without_surge(
+    refusal: CreationRefusal, workload: Workload, admission: Admission
+) -> Edits:
     """Return a lower request for a Deployment, with a strategy that frees the quota to roll it out.
 
-    One old pod goes first. Each Ready new pod then lets another old one go, which needs more than
-    the next new one does. The result is empty if a lower request cannot help.
+    The strategy has no surge, so one old pod stops first. Each Ready new pod then lets another old
+    pod stop, which frees more of the quota than the next new pod needs. The result is empty if a
+    lower request cannot help.
     """
-    if not (isinstance(refusal, QuotaRefusal) and refusal.need and isinstance(item, Deployment)):
+    if not isinstance(refusal, QuotaRefusal) or not refusal.need:
         return ()
-    pods = active_pods(pods_of(admission.snapshot, item))
+    if not isinstance(workload, Deployment):
+        return ()
+    pods = active_pods(pods_of(admission.snapshot, workload))
     ready = sum(pod.ready for pod in pods)
-    lower = cut_for_quota(refusal, item, admission, item.desired_pods)
-    if not (lower and 0 < ready < item.desired_pods) or outdated(item, pods, admission.snapshot):
+    cut = cut_for_quota(refusal, workload, admission, workload.desired_pods)
+    if not cut or not 0 < ready < workload.desired_pods:
         return ()
-    return lower, SetStrategy(key_of(item), 0, item.desired_pods - ready + 1)
+    if outdated(workload, pods, admission.snapshot):
+        return ()
+    # The pods that are missing now count as unavailable too.
+    max_unavailable = workload.desired_pods - ready + 1
+    return cut, SetStrategy(key_of(workload), max_surge=0, max_unavailable=max_unavailable)
 
 
-def _facts_of_edited(candidate: Candidate, problem: ProblemFacts) -> ProblemFacts | None:
-    """Return the facts with the past of the edited workload; None if that is another, new one."""
+def _facts_for_edited_workload(candidate: Candidate, problem: ProblemFacts) -> ProblemFacts | None:
+    """Return the problem's facts, with the history of the workload that the fix edits.
+
+    A fix may edit another workload of the user's change than the one at risk. Return None if the
+    change creates that other workload, which then has no history.
+    """
     if not (candidate.other_workload and problem.cluster):
         return problem
     stored = stored_workload(candidate.other_workload, problem.cluster.snapshot)
@@ -236,89 +292,103 @@ def _facts_of_edited(candidate: Candidate, problem: ProblemFacts) -> ProblemFact
 
 
 def cuts_request(candidate: Candidate, problem: ProblemFacts) -> bool:
-    """Return whether it takes over a quarter from a request that a node could meet."""
-    if (edited := _facts_of_edited(candidate, problem)) is None:
+    """Return whether a fix takes over a quarter from a request that a node could meet."""
+    facts = _facts_for_edited_workload(candidate, problem)
+    if facts is None or facts.is_new_workload or candidate.repairs_cause:
         return False
-    problem = edited
-    if problem.is_new_workload or candidate.repairs_cause:
+    if not (facts.evidence or facts.exceeds_quota):
         return False
-    if not (problem.evidence or problem.exceeds_quota):
-        return False
-    node_may_come = any(each.remedy_kind is RemedyKind.WAIT for each in problem.others)
-    never_met = (
-        problem.evidence.oversized_resources if problem.evidence and not node_may_come else ()
-    )
-    return any(
-        edit.resource not in never_met and not _keeps_what_it_had(edit, problem)
-        for edit in candidate.edits
-        if isinstance(edit, LowerAmount) and edit.remedy is RemedyKind.REQUEST_MUCH_LOWER
-        if not (isinstance(edit, LowerRequest) and edit.is_unused)
-    )
+
+    node_may_come = any(other.remedy_kind is RemedyKind.WAIT for other in facts.others)
+    too_large_for_any_node: frozenset[str] = frozenset()
+    if facts.evidence and not node_may_come:
+        too_large_for_any_node = facts.evidence.oversized_resources
+    for edit in candidate.edits:
+        if not isinstance(edit, LowerAmount) or edit.remedy is not RemedyKind.REQUEST_MUCH_LOWER:
+            continue
+        if isinstance(edit, LowerRequest) and edit.is_unused:
+            continue
+        if edit.resource not in too_large_for_any_node and not _keeps_earlier_request(edit, facts):
+            return True
+    return False
 
 
 def cuts_into_use(candidate: Candidate, problem: ProblemFacts) -> bool:
-    """Return whether it lowers a request whose use is known, and does not show that room."""
+    """Return whether a fix lowers a request that, by the metrics, the container cannot spare.
+
+    That also holds if an autoscaler acts on the request. Without metrics, the result is False.
+    """
     pod = problem.pod
     cluster = problem.cluster
     if not (pod and cluster and cluster.snapshot.all(PodMetrics)):
         return False
     for edit in candidate.all_edits:
         cut = edit
-        whose = pod
+        edited_pod = pod
         if isinstance(edit, LowerOtherRequest):
             cut = edit.cut
-            whose = edit.pod_in(cluster.snapshot)
+            edited_pod = edit.pod_in(cluster.snapshot)
         if not isinstance(cut, LowerAmount):
             continue
         container = cut.container if isinstance(cut, LowerRequest | CapRequest) else ""
-        if (use := ContainerUse.of(whose, container, cut.resource, cluster)) is None:
+        use = ContainerUse.of(edited_pod, container, cut.resource, cluster)
+        if use is None:
             continue
-        if HEADROOM * use.highest > cut.before or use.highest > cut.after:
+        has_no_spare_room = HEADROOM * use.highest > cut.before
+        if has_no_spare_room or use.highest > cut.after:
             return True
-        # Going back to what was meant needs no more evidence, and a cap states its own harm.
-        is_meant = isinstance(cut, CapRequest) or (cut is edit and _keeps_what_it_had(cut, problem))
-        if not is_meant and (use.is_autoscaled or cut.after < use.least_request):
+        # A cap on an autoscaler states its own harm. A cut that only goes back to what the pod's
+        # own workload had needs no more evidence.
+        if isinstance(cut, CapRequest) or (cut is edit and _keeps_earlier_request(cut, problem)):
+            continue
+        if use.is_autoscaled or cut.after < use.least_request:
             return True
     return False
 
 
 def cuts_unmeasured(candidate: Candidate, problem: ProblemFacts) -> bool:
-    """Return whether it guesses a lower request for running pods, whose metrics have failed."""
+    """Return whether a fix guesses a lower request for running pods, as the metrics API failed."""
     pod = problem.pod
     cluster = problem.cluster
     if not (pod and cluster and have_metrics_failed(cluster.snapshot)):
         return False
-    if (edited := _facts_of_edited(candidate, problem)) is None:
+    facts = _facts_for_edited_workload(candidate, problem)
+    if facts is None:
         return False
     cuts = (edit for edit in candidate.all_edits if isinstance(edit, LowerAmount))
-    guesses = any(
-        cut.resource in MEASURED and not _keeps_what_it_had(cut, edited)
+    is_guess = any(
+        cut.resource in MEASURED and not _keeps_earlier_request(cut, facts)
         for cut in cuts
         if not isinstance(cut, LowerOverhead)
     )
     # Without a running pod, metrics would not have told anything.
-    return guesses and bool(candidate.other_workload or running_replicas(pod, cluster.snapshot))
+    return is_guess and bool(candidate.other_workload or running_replicas(pod, cluster.snapshot))
 
 
-def _keeps_what_it_had(edit: LowerAmount, problem: ProblemFacts) -> bool:
-    """Return whether a cut takes only what nobody meant, or what its own change has added."""
+def _keeps_earlier_request(edit: LowerAmount, problem: ProblemFacts) -> bool:
+    """Return whether a cut leaves the workload at least the request that it ran with before.
+
+    That also holds if nobody meant the higher amount, as with a typo in its unit.
+    """
     if not isinstance(edit, LowerRequest):
         return False
     if edit.takes_nothing_away:
         return True
     if problem.earlier is not None:
         return request_of(problem.earlier.spec, edit.container, edit.resource) <= edit.after
-    if (evidence := problem.evidence) is None:
+    evidence = problem.evidence
+    if evidence is None:
         return False
-    # Without its history, the old pods still show what the workload ran with.
-    item = template_owner(evidence.pod, evidence.snapshot)
-    pods = pods_of(evidence.snapshot, item) if isinstance(item, Workload) else ()
+    # Without an earlier template, the old pods still show what the workload ran with.
+    workload = template_owner(evidence.pod, evidence.snapshot)
+    if not isinstance(workload, Workload):
+        return False
     return any(
         pod.spec.node_name and 0 < request_of(pod.spec, edit.container, edit.resource) <= edit.after
-        for pod in pods
+        for pod in pods_of(evidence.snapshot, workload)
     )
 
 
 REMEDY: Final = Remedy(
-    against_rejection={InsufficientResource: _for_full_node}, against_refusal=_for_refusal
+    against_rejection={InsufficientResource: _cuts_for_full_node}, against_refusal=_cut_for_refusal
 )

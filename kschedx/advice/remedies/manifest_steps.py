@@ -1,4 +1,10 @@
-"""The fixes that follow from the facts of an origin, without a simulation."""
+"""The fixes for risks in manifests whose solution is known without a simulation.
+
+For example, if a Helm hook starts before its claim exists, the fix is to run the hook later. A
+detector describes each risk with a `RiskOrigin`: the object that causes it, and a `RiskFacts`
+record with the details. The table `STEPS` has a function for each class of facts, which returns the
+instructions for the user.
+"""
 
 from collections.abc import Callable, Mapping
 from typing import Any, Final
@@ -48,22 +54,23 @@ from kschedx.model.snapshot.files.hooks import SYNC_WAVE
 from kschedx.model.snapshot.snapshot import key_of
 
 _JOB_LABEL: Final = "job-name"
-_KEEP_NAMESPACES: Final = {
+"""The label that the Job controller gives to the pods of every Job."""
+_ACTIONS_THAT_KEEP_NAMESPACES: Final = {
     "dropped": "Keep {} in the manifests",
     "uninstalled": "First deploy a chart that annotates {} with helm.sh/resource-policy=keep",
     "pruned": "Apply without --prune, or add {} to the manifests",
 }
-_KEEPS: Final = "an apply leaves the number to the autoscaler"
-_MATTERS_LESS: Final = "fewer pods are missed"
-_EDIT_LAST_APPLIED: Final = "remove the field with kubectl apply edit-last-applied"
-_CHARTS: Final = "if a chart asks for the cluster's versions, give helm template --api-versions"
-_NAME_RELEASE: Final = "Name the cluster's release with --k8s-version"
+"""For each way in which a change deletes namespaces, the action that keeps them."""
+_AUTOSCALER_KEEPS_REPLICAS: Final = "an apply leaves the number to the autoscaler"
 
 
 def manual_fixes(
     action: str, result: str, *notes: Row, diff: Diff | None = None
 ) -> tuple[Candidate]:
-    """Return the fixes of a risk whose only fix is not simulated."""
+    """Return a single fix that is not simulated, as a tuple.
+
+    `action` tells the user what to do, and `result` says what that achieves.
+    """
     step = ManualStep(action, notes, result=result, diff=diff, remedy=RemedyKind.CORRECT_VALUE)
     return (Candidate.of_manual_step(step),)
 
@@ -75,14 +82,14 @@ def _run_hook_later(facts: HookBeforeClaim, _: ObjectName) -> tuple[Candidate, .
     return manual_fixes(action, "the claim exists when the hook starts")
 
 
-def _move_claim(facts: ClaimBeforePods, _: ObjectName) -> tuple[Candidate, ...]:
+def _move_claim_to_later_wave(facts: ClaimBeforePods, _: ObjectName) -> tuple[Candidate, ...]:
     return manual_fixes(
         f"Move it to wave {facts.wave_of_pods}, with the annotation {SYNC_WAVE}",
         "the claim is bound",
     )
 
 
-def _move_needed(facts: NeedsLaterWave, _: ObjectName) -> tuple[Candidate, ...]:
+def _move_object_to_earlier_wave(facts: NeedsLaterWave, _: ObjectName) -> tuple[Candidate, ...]:
     needed = f"{facts.needed.kind} {facts.needed.name}"
     return manual_fixes(
         f"Move {needed} to wave {facts.wave_of_pods}, with the annotation {SYNC_WAVE}",
@@ -91,6 +98,7 @@ def _move_needed(facts: NeedsLaterWave, _: ObjectName) -> tuple[Candidate, ...]:
 
 
 def _share_claim(facts: ClaimUsedTwice, _: ObjectName) -> tuple[Candidate, ...]:
+    """Return the fix for a ReadWriteOnce claim that two pods would use at the same time."""
     if facts.by == "surge":
         return manual_fixes(
             "Set maxUnavailable to 1, or use the strategy Recreate",
@@ -117,31 +125,35 @@ def _share_claim(facts: ClaimUsedTwice, _: ObjectName) -> tuple[Candidate, ...]:
 
 def _allow_one_eviction(facts: BudgetNeverAllows, _: ObjectName) -> tuple[Candidate, ...]:
     instead = " instead of minAvailable" if facts.budget.spec.max_unavailable is None else ""
-    downtime = Row(Label.HARM, "a drain then causes downtime, unless you add a second replica")
+    notes = []
+    if facts.pods == 1:
+        notes.append(
+            Row(Label.HARM, "a drain then causes downtime, unless you add a second replica")
+        )
     return manual_fixes(
         f"Set maxUnavailable to 1{instead}",
         "one pod at a time can be evicted",
-        *([downtime] if facts.pods == 1 else []),
-        diff=_diff(facts.budget, AllowOneEviction(key_of(facts.budget))),
+        *notes,
+        diff=_budget_diff(facts.budget, AllowOneEviction(key_of(facts.budget))),
     )
 
 
-def _without_jobs(facts: BudgetOverJobs, _: ObjectName) -> tuple[Candidate, ...]:
-    """Return the fix for a budget that selects the pods of Jobs, which all have one label."""
+def _exclude_jobs_from_budget(facts: BudgetOverJobs, _: ObjectName) -> tuple[Candidate, ...]:
+    """Return the fix for a PodDisruptionBudget whose selector also matches the pods of Jobs."""
     return manual_fixes(
         "Leave the pods of Jobs out of the selector",
         "the budget can allow evictions again",
-        diff=_diff(facts.budget, NarrowBudget(key_of(facts.budget), _JOB_LABEL)),
+        diff=_budget_diff(facts.budget, NarrowBudget(key_of(facts.budget), _JOB_LABEL)),
     )
 
 
-def _diff(item: PodDisruptionBudget, edit: BudgetEdit) -> Diff:
-    after = edit.apply_to_budget(item)
-    return diff_of(f"{item.kind_name} {item.name}", as_document(item), as_document(after))
+def _budget_diff(budget: PodDisruptionBudget, edit: BudgetEdit) -> Diff:
+    after = edit.apply_to_budget(budget)
+    return diff_of(f"{budget.kind_name} {budget.name}", as_document(budget), as_document(after))
 
 
-def _drain_question(facts: UndrainableNode, _: ObjectName) -> tuple[Candidate, ...]:
-    """Return the step that leads to the tested fixes, whose search is too slow for a check."""
+def _refer_to_drain_simulation(facts: UndrainableNode, _: ObjectName) -> tuple[Candidate, ...]:
+    """Return a step that sends the user to simulate-drain, whose search is too slow here."""
     step = reading_step(
         "Before the next drain, make room for the evicted pods or allow more evictions",
         kschedx("simulate-drain", facts.node, options=facts.flags),
@@ -151,48 +163,57 @@ def _drain_question(facts: UndrainableNode, _: ObjectName) -> tuple[Candidate, .
 
 
 def _keep_forced_claim(facts: ForcedClaim, _: ObjectName) -> tuple[Candidate, ...]:
+    """Return the fix for a claim that a deploy tool's force option would delete and recreate."""
     action = "Keep this claim as it is, without that option, and copy its data to a new claim"
-    # The tool also reads the live claim, so it forces the commit that removes the option.
+    # The tool also reads the option from the claim in the cluster. So it would even force the
+    # commit that removes the option from the manifest.
     if facts.live_options:
-        words = join_names(facts.live_options)
+        options = join_names(facts.live_options)
         action = (
-            f"Pause the deploy tool, and remove {words} from the claim in the cluster first. "
+            f"Pause the deploy tool, and remove {options} from the claim in the cluster first. "
             "Then keep the claim as it is, without that option"
         )
     return manual_fixes(action, "the claim and its data stay")
 
 
 def _keep_pruned_claim(facts: PrunedClaim, name: ObjectName) -> tuple[Candidate, ...]:
-    """Return the advice that keeps a claim. No tool honours the annotation of another."""
+    """Return the fix that stops a deploy tool from pruning a claim."""
     action = "Keep it in the manifests, or first annotate it"
     result = "the claim and its data stay"
     if facts.tool is UNKNOWN:
+        # No tool honours the annotation of another, so the user must choose.
         notes = (
-            Row(Label.NOTE, f"for {each.name}: {each.keep[0]}") for each in (HELM, ARGO_CD, FLUX)
+            Row(Label.NOTE, f"for {tool.name}: {tool.keep[0]}") for tool in (HELM, ARGO_CD, FLUX)
         )
         return manual_fixes(f"{action} for the tool that deploys it", result, *notes)
-    key = facts.tool.keep[0].key
-    value = facts.tool.keep[0].word
+    annotation = facts.tool.keep[0]
+    key = annotation.key
+    value = annotation.word
     diff = diff_of(f"{name.kind} {name.name}", {}, {key: value}, "metadata.annotations")
     return manual_fixes(f"{action} with {key}={value}", result, diff=diff)
 
 
 def _retain_claims(facts: ClaimsNotRetained, name: ObjectName) -> tuple[Candidate, ...]:
+    """Return the fix for the claims that the retention policy of StatefulSet `name` deletes."""
     field = f"persistentVolumeClaimRetentionPolicy.{facts.policy}"
     diff = field_diff(f"{name.kind} {name.name}", f"spec.{field}", "Delete", "Retain")
     action = f"Set {field} to Retain first"
     result = "the claims and their data stay"
     if not facts.without_pod:
         return manual_fixes(action, result, diff=diff)
+
+    # A new policy does not reach a claim whose pod is gone, so such a claim is patched directly.
     claims = noun_and_names("claim", [claim.name for claim in facts.without_pod])
-    removal = f"the owner reference of the {claims}"
-    disown = {"metadata": {"ownerReferences": None}}
-    commands = [patch_command(*claim.parts, disown) for claim in facts.without_pod]
+    owner_reference = f"the owner reference of the {claims}"
+    remove_owners = {"metadata": {"ownerReferences": None}}
+    commands = [patch_command(*claim.parts, remove_owners) for claim in facts.without_pod]
     if facts.policy:
         retain = {"spec": {"persistentVolumeClaimRetentionPolicy": {facts.policy: "Retain"}}}
         commands.insert(0, patch_command(*name.parts, retain))
     step = ManualStep(
-        f"{action}, and remove {removal}" if facts.policy else f"Remove {removal} first",
+        f"{action}, and remove {owner_reference}"
+        if facts.policy
+        else f"Remove {owner_reference} first",
         (Row(Label.NOTE, "Retain does not reach a claim whose pod is gone"),),
         command=join_commands(commands),
         result=result,
@@ -203,12 +224,13 @@ def _retain_claims(facts: ClaimsNotRetained, name: ObjectName) -> tuple[Candidat
 
 
 def _keep_namespaces(facts: LostNamespaces, _: ObjectName) -> tuple[Candidate, ...]:
-    action = _KEEP_NAMESPACES[facts.how].format(describe_namespaces(facts.names))
+    action = _ACTIONS_THAT_KEEP_NAMESPACES[facts.how].format(describe_namespaces(facts.names))
     return manual_fixes(action, "no namespace is deleted")
 
 
 def _select_all_revisions(facts: SelectsOldRevision, name: ObjectName) -> tuple[Candidate, ...]:
-    if name == facts.service:  # it is written, which would undo a patch
+    """Return the fix for a Service whose selector names a revision, and so misses the new pods."""
+    if name == facts.service:  # the change writes the Service itself, which would undo a patch
         return ()
     patch = {"spec": {"selector": {facts.key: None}}}
     step = ManualStep(
@@ -220,8 +242,9 @@ def _select_all_revisions(facts: SelectsOldRevision, name: ObjectName) -> tuple[
     return (Candidate.of_manual_step(step),)
 
 
-def _follow_pods(facts: ServiceLeftBehind, name: ObjectName) -> tuple[Candidate, ...]:
-    if name == facts.object:  # it is written, which would undo a patch
+def _point_service_at_new_pods(facts: ServiceLeftBehind, name: ObjectName) -> tuple[Candidate, ...]:
+    """Return the fix for a Service whose selector or targetPort does not match the new pods."""
+    if name == facts.object:  # the change writes the Service itself, which would undo a patch
         return ()
     field = "targetPort" if facts.path[1] == "ports" else f"selector.{facts.path[-1]}"
     step = ManualStep(
@@ -237,84 +260,102 @@ def _follow_pods(facts: ServiceLeftBehind, name: ObjectName) -> tuple[Candidate,
 
 
 def step_against_reset(reset: ReplicasReset) -> ManualStep:
-    """Return the step that keeps an apply from lowering the replicas."""
+    """Return the step that keeps an apply from lowering the replicas that an autoscaler has set."""
+    workload = reset.item
     if reset.stated is None:
+        # The manifest has lost the field. An apply then removes it, and the default is 1 replica.
         if reset.has_annotation:
-            action = "Before you apply, remove spec.replicas in the editor that this opens"
-            name = f"{reset.item.kind_name.lower()}/{reset.item.name}", "-n", reset.item.namespace
-            command = kubectl("apply", "edit-last-applied", *name)
+            target = f"{workload.kind_name.lower()}/{workload.name}"
             return ManualStep(
-                action, command=command, result=_KEEPS, remedy=RemedyKind.CORRECT_VALUE
+                "Before you apply, remove spec.replicas in the editor that this opens",
+                command=kubectl("apply", "edit-last-applied", target, "-n", workload.namespace),
+                result=_AUTOSCALER_KEEPS_REPLICAS,
+                remedy=RemedyKind.CORRECT_VALUE,
             )
         return ManualStep(
             "Apply this change when the load is low",
-            result=_MATTERS_LESS,
+            result="fewer pods are missed",
             remedy=RemedyKind.STRATEGY,
         )
-    unless = f", unless you first {_EDIT_LAST_APPLIED}" if reset.has_annotation else ""
-    harm = Row(Label.HARM, f"the first client-side apply without it sets 1 replica{unless}")
-    notes = () if reset.is_server_side else (harm,)
-    diff = field_diff(
-        f"{reset.item.kind_name} {reset.item.name}", "spec.replicas", reset.stated, None
-    )
+
+    harm = "the first client-side apply without it sets 1 replica"
+    if reset.has_annotation:
+        harm += ", unless you first remove the field with kubectl apply edit-last-applied"
+    notes = () if reset.is_server_side else (Row(Label.HARM, harm),)
+    diff = field_diff(f"{workload.kind_name} {workload.name}", "spec.replicas", reset.stated, None)
     return ManualStep(
         "Remove replicas from the manifest",
         notes,
-        result=_KEEPS,
+        result=_AUTOSCALER_KEEPS_REPLICAS,
         diff=diff,
         remedy=RemedyKind.CORRECT_VALUE,
     )
 
 
 def _avoid_conflict(facts: ApplyConflict, name: ObjectName) -> tuple[Candidate, ...]:
+    """Return the fix for a server-side apply that conflicts with another field manager."""
     names = join_names([f"spec.{field}" for field in facts.target.overwrites])
     notes = []
-    if (scaling := facts.target.scaling) and scaling.drops:
+    scaling = facts.target.scaling
+    if scaling and scaling.drops:
         notes.append(Row(Label.HARM, f"if you overwrite it, {scaling.drop(name)}"))
     action = f"Leave {names} out of the manifest, or overwrite it with --force-conflicts"
     return manual_fixes(action, "the apply has no conflict", *notes)
 
 
 def _use_served_version(facts: UnservedKind, name: ObjectName) -> tuple[Candidate, ...]:
+    """Return the fix for a manifest whose kind or apiVersion the API server does not serve."""
     assert facts.refused.remedy is not None
     manifest = facts.manifest
     ((field, new),) = facts.refused.remedy.values
     old = manifest.value[field]
+    # Only alpha and beta versions are ever removed.
     is_removed = not is_stable(manifest.api_version)
+    notes = []
+    if is_removed:
+        hint = "if a chart asks for the cluster's versions, give helm template --api-versions"
+        notes.append(Row(Label.NOTE, hint))
     return manual_fixes(
         facts.refused.remedy.action,
         "the API server accepts the manifests" if is_removed else "the object is checked",
-        *([Row(Label.NOTE, _CHARTS)] if is_removed else []),
+        *notes,
         diff=field_diff(f"{manifest.kind} {name.name}", field, old, new) if old and new else None,
     )
 
 
 STEPS: Final[Mapping[type[RiskFacts], Callable[[Any, ObjectName], tuple[Candidate, ...]]]] = {
     HookBeforeClaim: _run_hook_later,
-    ClaimBeforePods: _move_claim,
-    NeedsLaterWave: _move_needed,
+    ClaimBeforePods: _move_claim_to_later_wave,
+    NeedsLaterWave: _move_object_to_earlier_wave,
     ClaimUsedTwice: _share_claim,
     BudgetNeverAllows: _allow_one_eviction,
-    BudgetOverJobs: _without_jobs,
-    UndrainableNode: _drain_question,
+    BudgetOverJobs: _exclude_jobs_from_budget,
+    UndrainableNode: _refer_to_drain_simulation,
     ForcedClaim: _keep_forced_claim,
     PrunedClaim: _keep_pruned_claim,
     ClaimsNotRetained: _retain_claims,
     LostNamespaces: _keep_namespaces,
     SelectsOldRevision: _select_all_revisions,
-    ServiceLeftBehind: _follow_pods,
+    ServiceLeftBehind: _point_service_at_new_pods,
     ReplicasReset: lambda facts, _: (Candidate.of_manual_step(step_against_reset(facts)),),
     ApplyConflict: _avoid_conflict,
-    # The search for corrections tests these two values.
+    # These two get no manual step, because `corrections/search.py` tests their corrected values.
     MistypedValue: lambda *_: (),
     KnownCorrection: lambda *_: (),
-    UnknownRelease: lambda *_: manual_fixes(_NAME_RELEASE, "the API version is checked"),
+    UnknownRelease: lambda *_: manual_fixes(
+        "Name the cluster's release with --k8s-version", "the API version is checked"
+    ),
     UnservedKind: _use_served_version,
 }
-"""Each function takes the facts, and the written object that they are reported for."""
+"""For each class of facts, the function that returns its fixes.
+
+The function takes the facts, and the name of the object for which the risk is reported.
+"""
 
 
 def steps_for(origin: RiskOrigin) -> tuple[Candidate, ...]:
-    """Return the manual fixes of an origin, if its facts have any."""
-    propose = STEPS.get(type(origin.facts)) if origin.facts else None
+    """Return the manual fixes for a risk's origin; empty if `STEPS` has none for its facts."""
+    if not origin.facts:
+        return ()
+    propose = STEPS.get(type(origin.facts))
     return propose(origin.facts, origin.object) if propose else ()

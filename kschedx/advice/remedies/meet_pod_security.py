@@ -1,7 +1,13 @@
-"""Set the fields that Pod Security requires, or else lower the level of the namespace."""
+"""Proposes fixes for pods that Pod Security admission refuses.
+
+If the template only omits required fields, such as runAsNonRoot, the fix sets them. Otherwise it
+lowers the level of the namespace. kschedx knows a template's security settings only as "traits":
+pairs of a rule's code and a place, such as ("root-unset", "/containers/0"). The place "" is the pod
+itself.
+"""
 
 from collections.abc import Iterator
-from typing import Any, ClassVar, Final
+from typing import Any, ClassVar, Final, NamedTuple
 
 from kschedx.advice.edits.creation import LowerSecurityLevel, UnreadFieldEdit
 from kschedx.advice.edits.edit import Edit, W, Wording
@@ -15,13 +21,25 @@ from kschedx.model.cluster.pod_creation import CreationRefusal, SecurityRefusal
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.admission.pod_security import SecurityLevel, Traits, with_traits
 
-_MISSING: Final[dict[str, tuple[str, Any, bool]]] = {
-    "escalation-unset": ("allowPrivilegeEscalation", False, False),
-    "drop-unset": ("capabilities", {"drop": ["ALL"]}, False),
-    "root-unset": ("runAsNonRoot", True, True),
-    "seccomp-unset": ("seccompProfile", {"type": "RuntimeDefault"}, True),
+
+class _RequiredField(NamedTuple):
+    """A field of securityContext, with the value that Pod Security requires."""
+
+    name: str
+    value: Any
+    is_pod_level: bool
+    """Whether the pod's securityContext can set the field for all containers."""
+
+
+_REQUIRED_FIELDS: Final = {
+    "escalation-unset": _RequiredField("allowPrivilegeEscalation", value=False, is_pod_level=False),
+    "drop-unset": _RequiredField("capabilities", value={"drop": ["ALL"]}, is_pod_level=False),
+    "root-unset": _RequiredField("runAsNonRoot", value=True, is_pod_level=True),
+    "seccomp-unset": _RequiredField(
+        "seccompProfile", value={"type": "RuntimeDefault"}, is_pod_level=True
+    ),
 }
-"""The field and value that each rule of Pod Security requires, and whether the pod can set it."""
+"""The field that satisfies each rule, by the rule's code."""
 
 
 class CompleteSecurityContext(UnreadFieldEdit):
@@ -37,7 +55,8 @@ class CompleteSecurityContext(UnreadFieldEdit):
 
     @property
     def message(self) -> str:
-        return f"set {', '.join(_MISSING[rule][0] for rule in self.rules)} in securityContext"
+        names = ", ".join(_REQUIRED_FIELDS[rule].name for rule in self.rules)
+        return f"set {names} in securityContext"
 
     def describe(self, wording: Wording) -> str:
         return f"set the missing securityContext fields in {wording.workload}"
@@ -47,41 +66,55 @@ class CompleteSecurityContext(UnreadFieldEdit):
             yield Row(Label.NOTE, "an image that runs as root also needs runAsUser")
 
     def apply_to_workload(self, workload: W) -> W:
-        traits = (trait for trait in self.traits if trait[0] not in self.rules)
-        return with_traits(super().apply_to_workload(workload), traits)
+        remaining_traits = ((rule, place) for rule, place in self.traits if rule not in self.rules)
+        return with_traits(super().apply_to_workload(workload), remaining_traits)
 
     def unread_patch(self, original: Any, path: str) -> tuple[Operation, ...]:
         return tuple(
-            {"op": "add", "path": path + at, "value": value} for at, value in self._additions()
+            {"op": "add", "path": path + pointer, "value": value}
+            for pointer, value in self._additions()
         )
 
     def _additions(self) -> Iterator[tuple[str, Any]]:
-        contexts: dict[str, dict[str, Any]] = {}
-        for rule, place in sorted(trait for trait in self.traits if trait[0] in self.rules):
-            name, value, in_pod = _MISSING[rule]
-            if name == "capabilities" and (name, place) in self.traits:  # keep those that it adds
-                name, value = "capabilities/drop", value["drop"]
-            contexts.setdefault("" if in_pod else place, {})[name] = value
-        for place, fields in sorted(contexts.items()):
-            if ("context", place) in self.traits:
-                yield from (
-                    (f"{place}/securityContext/{name}", setting) for name, setting in fields.items()
-                )
+        """Yield each value to add, after its JSON pointer relative to the pod's spec."""
+        fields_by_place: dict[str, dict[str, Any]] = {}
+        for rule, place in sorted(self.traits):
+            if rule not in self.rules:
+                continue
+            name, value, is_pod_level = _REQUIRED_FIELDS[rule]
+            if name == "capabilities" and (name, place) in self.traits:
+                # The container has capabilities already. Set only `drop`, so that its `add` stays.
+                name = "capabilities/drop"
+                value = value["drop"]
+            fields_by_place.setdefault("" if is_pod_level else place, {})[name] = value
+
+        for place, fields in sorted(fields_by_place.items()):
+            has_security_context = ("context", place) in self.traits
+            if has_security_context:
+                for name, value in fields.items():
+                    yield f"{place}/securityContext/{name}", value
             else:
+                # A JSON patch cannot add a field below a parent that does not exist.
                 yield f"{place}/securityContext", fields
 
 
-def _for_refusal(refusal: CreationRefusal, item: Workload, admission: Admission) -> Iterator[Edit]:
+def _edits_for_refusal(
+    refusal: CreationRefusal, workload: Workload, admission: Admission
+) -> Iterator[Edit]:
+    """Yield the edit that adds the missing fields, or one that lowers the namespace's level."""
     if not isinstance(refusal, SecurityRefusal):
         return
-    if all(rule.is_required for rule in refusal.rules):
+    only_lacks_fields = all(rule.is_required for rule in refusal.rules)
+    if only_lacks_fields:
         # A Windows pod must not set these fields, and a seccomp annotation must agree with them.
         if refusal.traits.isdisjoint({("windows", ""), ("own-seccomp", "")}):
             missing = tuple(rule.code for rule in refusal.rules)
             yield CompleteSecurityContext(refusal.traits, missing)
-    elif level := SecurityLevel.of(item.namespace, admission.snapshot, admission.server):
-        is_privileged = replace(level, name="baseline").violated_by(refusal.traits)
-        yield LowerSecurityLevel(item.namespace, "privileged" if is_privileged else "baseline")
+    elif level := SecurityLevel.of(workload.namespace, admission.snapshot, admission.server):
+        violates_baseline = replace(level, name="baseline").violated_by(refusal.traits)
+        yield LowerSecurityLevel(
+            workload.namespace, "privileged" if violates_baseline else "baseline"
+        )
 
 
-REMEDY: Final = Remedy(against_refusal=_for_refusal)
+REMEDY: Final = Remedy(against_refusal=_edits_for_refusal)

@@ -1,6 +1,12 @@
-"""Create a missing volume claim, give a claim a StorageClass that works, or recreate it."""
+"""Proposes fixes for a pod that is Pending because of a PersistentVolumeClaim.
+
+The edits create a missing claim, give a claim a StorageClass that exists, recreate a claim whose
+volume the node cannot reach, or untie a claim from a deleted node. They are only proposals. A later
+step tests them, and offers those that get the pod a node.
+"""
 
 from collections.abc import Iterator
+from itertools import chain
 from typing import ClassVar, Final
 
 from kschedx.advice.edits.claims import ProvideClaim, RecreateClaim
@@ -27,6 +33,7 @@ from kschedx.replay.engine.causes.claims import (
 )
 
 _MAX_CLASSES: Final = 3
+"""How many StorageClasses are proposed if none has a name similar to the one that is missing."""
 
 
 class ForgetNode(KeyedEdit):
@@ -45,7 +52,8 @@ class ForgetNode(KeyedEdit):
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         claim = cluster.snapshot.all(PersistentVolumeClaim)[self.claim]
-        annotations = {k: v for k, v in claim.metadata.annotations.items() if k != SELECTED_NODE}
+        annotations = dict(claim.metadata.annotations)
+        annotations.pop(SELECTED_NODE, None)
         metadata = replace(claim.metadata, annotations=annotations)
         return cluster.with_objects([replace(claim, metadata=metadata)])
 
@@ -56,11 +64,12 @@ class ForgetNode(KeyedEdit):
         return Step(self.code, self.message, target, command=command)
 
 
-def _for_unbound_claim(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits]:
+def _provide_missing_claims(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits]:
     """Yield edits for a volume claim that is missing or has no existing StorageClass.
 
     Each edit provides the claim with a StorageClass that uses WaitForFirstConsumer.
     """
+    # The scheduler finds both problems in its PreFilter phase, before it looks at any node.
     if attempt.prefilter is None:
         return
     for cause in attempt.prefilter.causes:
@@ -68,41 +77,54 @@ def _for_unbound_claim(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits
             claim = cluster.snapshot.all(PersistentVolumeClaim)[cause.claim]
             if cause.volume or cause.class_exists or not can_be_provisioned(claim):
                 continue
-        elif not isinstance(cause, ClaimNotFound):
+            missing_class = storage_class_name(claim)
+        elif isinstance(cause, ClaimNotFound):
+            missing_class = ""
+        else:
             continue
-        # Of the classes that work, the search keeps the first, so only the likeliest is tried.
-        wanted = storage_class_name(claim) if isinstance(cause, ClaimNotBound) else ""
-        classes = classes_by_use(cluster.snapshot)
-        late = [c.name for c in classes if c.volume_binding_mode == WAIT_FOR_FIRST_CONSUMER]
-        for name in closest_names(wanted, late, 1) or late[:_MAX_CLASSES]:
+        late_binding_classes = [
+            storage_class.name
+            for storage_class in classes_by_use(cluster.snapshot)
+            if storage_class.volume_binding_mode == WAIT_FOR_FIRST_CONSUMER
+        ]
+        # Of the classes that work, the search keeps the first, so only the likeliest are tried.
+        similar_classes = closest_names(missing_class, late_binding_classes, 1)
+        for name in similar_classes or late_binding_classes[:_MAX_CLASSES]:
             yield (ProvideClaim.of(cause.claim, name, cluster),)
 
 
-def _for_unreachable_volume(cause: VolumeOutOfReach, on: PodAndRejectingNode) -> Iterator[Edit]:
+def _recreate_unreachable_claim(
+    cause: VolumeOutOfReach, rejected: PodAndRejectingNode
+) -> Iterator[Edit]:
     """Yield an edit that recreates a claim, because the node cannot reach its volume.
 
     Recreating the claim may lose its data. Nothing is yielded if another pod uses the claim.
     """
-    claim = on.cluster.snapshot.get(PersistentVolumeClaim, cause.claim)
-    used = any(
+    cluster = rejected.cluster
+    claim = cluster.snapshot.get(PersistentVolumeClaim, cause.claim)
+    pod_groups = cluster.pods_in_namespace(rejected.pod.namespace).values()
+    is_used = any(
         f"{pod.namespace}/{claim_name(pod.pod, volume)}" == cause.claim
-        for pods in on.cluster.pods_in_namespace(on.pod.namespace).values()
-        for pod in pods
+        for pod in chain.from_iterable(pod_groups)
         for volume in pod.pod.spec.volumes
     )
-    if claim is not None and not used:
-        yield from filter(None, [RecreateClaim.of(claim, on.pod.pod, on.cluster)])
+    if claim is None or is_used:
+        return
+    if edit := RecreateClaim.of(claim, rejected.pod.pod, cluster):
+        yield edit
 
 
-def _for_selected_node(cause: ProvisionedElsewhere, on: PodAndRejectingNode) -> Iterator[Edit]:
-    if cause.node not in on.cluster.nodes:
+def _forget_deleted_node(
+    cause: ProvisionedElsewhere, rejected: PodAndRejectingNode
+) -> Iterator[Edit]:
+    if cause.node not in rejected.cluster.nodes:
         yield ForgetNode(cause.claim, cause.node)
 
 
 REMEDY: Final = Remedy(
-    for_unschedulable_pod=_for_unbound_claim,
+    for_unschedulable_pod=_provide_missing_claims,
     against_rejection={
-        VolumeOutOfReach: _for_unreachable_volume,
-        ProvisionedElsewhere: _for_selected_node,
+        VolumeOutOfReach: _recreate_unreachable_claim,
+        ProvisionedElsewhere: _forget_deleted_node,
     },
 )

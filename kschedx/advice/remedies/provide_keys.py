@@ -1,4 +1,9 @@
-"""Proposes the keys, ConfigMaps and Secrets that new pods wait for."""
+"""Proposes to provide the ConfigMaps, Secrets and keys that new pods cannot start without.
+
+For example, a new revision reads the key DB_URL from a Secret that lacks it, and so its rollout
+gets stuck. The fix adds the key, or points to the Secret's other keys, one of which may have been
+meant. A `Goal` is the task of removing such a risk from the user's change.
+"""
 
 from collections.abc import Iterator
 from typing import Final
@@ -18,45 +23,59 @@ from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.world import World
 
 _MAX_ROUNDS: Final = 8
-"""A pod tells only of the first thing that it lacks, so each round finds one more."""
+"""The limit on simulations. A pod reports only the first thing that it lacks in each one."""
 
 
 def for_missing_keys(goal: Goal) -> Iterator[Trial]:
-    """Yield the edits that provide all that the change refers to, and that does not exist."""
-    wanted: dict[tuple[str, str, str], ProvideKeys] = {}
+    """Yield one set of edits that provides all the objects and keys that the new pods lack.
+
+    The change is simulated with the edits found so far, until no pod lacks anything new.
+    """
+    edit_by_object: dict[tuple[str, str, str], ProvideKeys] = {}
     for _ in range(_MAX_ROUNDS):
-        before = dict(wanted)
-        world = goal.simulate(Trial(tuple(wanted.values()))).run.world
+        before = dict(edit_by_object)
+        world = goal.simulate(Trial(tuple(edit_by_object.values()))).run.world
         for live in world.store.pods.values():
             obstacle = world.cannot_start.get(live.pod.metadata.uid)
-            if obstacle and obstacle.is_certain and (needed := obstacle.requirement):
-                address = needed.kind, live.pod.namespace, needed.name
-                is_written = bool(needed.key) and address in goal.run.world.snapshot.rewritten
-                new = ProvideKeys(*address, (), exists=bool(needed.key), is_in_change=is_written)
-                edit = wanted.get(address, new)
-                keys = {*edit.keys, *_keys_needed(needed, live, world)}
-                wanted[address] = replace(edit, keys=tuple(sorted(keys)))
-        if wanted == before:
+            if not (obstacle and obstacle.is_certain and obstacle.requirement):
+                continue
+            missing = obstacle.requirement
+            address = (missing.kind, live.pod.namespace, missing.name)
+            exists = bool(missing.key)  # a key is reported only for an object that exists
+            is_in_change = exists and address in goal.run.world.snapshot.rewritten
+            first_edit = ProvideKeys(*address, (), exists=exists, is_in_change=is_in_change)
+            edit = edit_by_object.get(address, first_edit)
+            keys = {*edit.keys, *_keys_needed(missing, live, world)}
+            edit_by_object[address] = replace(edit, keys=tuple(sorted(keys)))
+        if edit_by_object == before:
             break
-    yield Trial(tuple(wanted.values()), is_exact=True)
+    yield Trial(tuple(edit_by_object.values()), is_exact=True)
 
 
-def _keys_needed(needed: RequiredObject, live: LivePod, world: World) -> list[str]:
-    """Return the missing key, or all that the pod needs of a missing object."""
-    if needed.key:
-        return [needed.key]
+def _keys_needed(missing: RequiredObject, live: LivePod, world: World) -> list[str]:
+    """Return the missing key, or, if a whole object is missing, all keys that the pod reads."""
+    if missing.key:
+        return [missing.key]
     owner = world.store.workload_of(live)
-    item = world.store.workloads.get(owner) if owner else None
-    named = requirements_of(item or live.pod, world.snapshot) or ()
-    return [each.key for each in named if each.key and each.whole == needed.whole]
+    workload = world.store.workloads.get(owner) if owner else None
+    requirements = requirements_of(workload or live.pod, world.snapshot) or ()
+    return [
+        required.key
+        for required in requirements
+        if required.key and required.whole == missing.whole
+    ]
 
 
 def use_existing_keys(keys: KeyMismatch | None) -> Iterator[ManualStep]:
-    """Yield the step that names the object's other keys. Only a person knows what they hold."""
+    """Yield a step that suggests the object's unused keys in place of the missing ones.
+
+    The step is a guess, since only a person knows what those keys hold. Nothing is yielded if there
+    are fewer unused keys than missing ones.
+    """
     if keys and len(keys.unused) >= len(keys.lacking):
-        own = inflect(len(keys.lacking), "a key", "keys")
+        noun = inflect(len(keys.lacking), "a key", "keys")
         yield ManualStep(
-            f"Replace {join_all(keys.lacking)} with {own} that {keys.source} has "
+            f"Replace {join_all(keys.lacking)} with {noun} that {keys.source} has "
             f"({join_few_names(keys.unused)}), if that was meant",
             result="the pod starts",
             remedy=RemedyKind.CORRECT_VALUE,
@@ -74,7 +93,7 @@ def steps_for_keys(keys: KeyMismatch, namespace: str) -> Iterator[ManualStep]:
         remedy=RemedyKind.CREATE_MISSING,
         is_guess=True,
     )
-    if keys.controller:  # it would undo a patch
+    if keys.controller:  # a controller, such as that of an ExternalSecret, would undo a patch
         yield replace(step, action=f"{step.action}, through {keys.controller}")
     else:
         yield step.after(FILL_IN_VALUES.wait, edit.command)

@@ -1,6 +1,8 @@
-"""Create the ServiceAccount or the PriorityClass that a template names, or do without the class.
+"""Proposes fixes for a pod template that names a missing ServiceAccount or PriorityClass.
 
-If an object with a similar name exists, the diagnosis proposes to correct the name.
+The API server refuses the pods of such a template. The fix creates the object, or removes
+`priorityClassName` from the template. A misspelt name is not corrected here: `diagnosis_steps`
+proposes that, if an object with a similar name exists.
 """
 
 from collections.abc import Iterator
@@ -86,7 +88,9 @@ class RemovePriorityClass(PodEdit):
         return pod.with_spec(priority_class_name="")
 
 
-def _for_refusal(refusal: CreationRefusal, _: Workload, admission: Admission) -> Iterator[Edit]:
+def _edits_for_missing_object(
+    refusal: CreationRefusal, _: Workload, admission: Admission
+) -> Iterator[Edit]:
     if refusal.code == NO_SERVICE_ACCOUNT and refusal.name:
         yield CreateServiceAccount(refusal.name)
     elif refusal.code == "priority-class-missing":
@@ -98,4 +102,4 @@ def _for_refusal(refusal: CreationRefusal, _: Workload, admission: Admission) ->
         yield RemovePriorityClass()
 
 
-REMEDY: Final = Remedy(against_refusal=_for_refusal)
+REMEDY: Final = Remedy(against_refusal=_edits_for_missing_object)

@@ -1,8 +1,11 @@
-"""Put back the fields that the workload's own last change has altered, and keep the rest of it.
+"""Proposes to restore single fields of a pod template, while the rest of its last change stays.
 
-A release that brings a new image and a wrong selector keeps its image. The change is the user's, if
-the problem is foreseen, and otherwise the last revision, if that is to blame. Changes of other
-objects are put back by `take_back_culprit.py`, and by `corrections` before they are made.
+For example, a release brings a new image and a wrong nodeSelector. The fix puts the earlier
+selector back, and keeps the image. The change in question is the one that the user is about to
+make, or else the workload's last revision, if that is to blame for its Pending pods.
+
+Changes of other objects are put back by `take_back_culprit.py` after they were made, and by
+`corrections` before they are made.
 """
 
 from collections.abc import Iterator
@@ -28,7 +31,7 @@ from kschedx.model.cluster.operators import followers_of, operator_of_pod
 from kschedx.model.ecosystem.schedulers import DEFAULT_NAME as DEFAULT_SCHEDULER
 from kschedx.model.snapshot.admission.unread_fields import as_written
 
-_FIELDS: Final = {
+_PLACEMENT_FIELDS: Final = {
     "node_selector": "nodeSelector",
     "affinity": "affinity",
     "tolerations": "tolerations",
@@ -39,7 +42,8 @@ _FIELDS: Final = {
 }
 """The fields of a pod's spec that decide where it runs, by their names in Python and in YAML.
 
-Each stands by itself. A volume does not: its mounts would have to go with it.
+Each can be put back by itself. Volumes are not listed, because their mounts would have to change
+with them.
 """
 
 
@@ -51,21 +55,23 @@ class PutFieldsBack(PodEdit):
     needs_diff: ClassVar[bool] = True
     puts_back: ClassVar[bool] = True
     fields: tuple[str, ...]
+    """The Python names of the fields to restore, such as "node_selector"."""
     earlier: PodSpec
+    """The spec before the change."""
 
     def __hash__(self) -> int:
         return hash(self.fields)  # a spec has no hash
 
     @property
     def message(self) -> str:
-        return f"put back the earlier {self._names}"
+        return f"put back the earlier {self._yaml_names}"
 
     def describe(self, wording: Wording) -> str:
-        return f"put back the earlier {self._names} of {wording.workload}"
+        return f"put back the earlier {self._yaml_names} of {wording.workload}"
 
     @property
-    def _names(self) -> str:
-        return join_all([_FIELDS[name] for name in self.fields])
+    def _yaml_names(self) -> str:
+        return join_all([_PLACEMENT_FIELDS[name] for name in self.fields])
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         return pod.with_spec(**{name: getattr(self.earlier, name) for name in self.fields})
@@ -73,50 +79,59 @@ class PutFieldsBack(PodEdit):
     def for_workload(self, item: Workload, stored: Workload | None) -> Edit | None:
         if stored is None:
             return None
-        own = PutFieldsBack(self.fields, stored.template.spec)
-        return PodEdit.for_workload(own, item, stored)
+        edit = PutFieldsBack(self.fields, stored.template.spec)
+        return PodEdit.for_workload(edit, item, stored)
 
 
 def _propose(incident: Incident) -> Iterator[Proposal]:
-    """Yield each changed field by itself, and then all of them together."""
-    item = incident.workload
+    """Yield an edit that restores each changed field by itself, and then all of them together."""
+    workload = incident.workload
     earlier = incident.facts.earlier
-    if item is None or earlier is None or not earlier.spec.containers:
+    if workload is None or earlier is None or not earlier.spec.containers:
         return
-    spec = item.template.spec
-    changed = [name for name in _FIELDS if _value(spec, name) != _value(earlier.spec, name)]
-    cuts = tuple(_earlier_requests(spec, earlier.spec, incident))
+    spec = workload.template.spec
+    changed = [
+        name
+        for name in _PLACEMENT_FIELDS
+        if _field_value(spec, name) != _field_value(earlier.spec, name)
+    ]
+    cuts = tuple(_restore_requests(spec, earlier.spec, incident))
     choices: list[Edits] = [(PutFieldsBack((name,), earlier.spec),) for name in changed]
     choices += [(cut,) for cut in cuts]
     if len(choices) > 1:
-        fields = [PutFieldsBack(tuple(changed), earlier.spec)] if changed else []
-        choices.append((*fields, *cuts))
+        field_edits = [PutFieldsBack(tuple(changed), earlier.spec)] if changed else []
+        choices.append((*field_edits, *cuts))
 
-    found = incident.investigation
-    corrections = filter(_edits_pod, proposals_for(found).edits if found else ())
-    corrected = [_template_after(edits, item) for edits in corrections]
+    investigation = incident.investigation
+    diagnosis_edits = proposals_for(investigation).edits if investigation else ()
+    templates_of_diagnosis = [
+        _template_after(edits, workload) for edits in diagnosis_edits if _are_all_pod_edits(edits)
+    ]
     for edits in choices:
-        result = _template_after(edits, item)
-        if result in corrected:
-            return  # the diagnosis has the same edit, in its own words
-        # To put all of a change back is to roll it back, or not to make it.
-        has_other_way = incident.is_foreseen or isinstance(item, Rollable)
-        if not (has_other_way and result == _comparable(earlier)):
+        template = _template_after(edits, workload)
+        if template in templates_of_diagnosis:
+            return  # the diagnosis proposes the same template, with a more specific description
+        # If the edits undo the whole change, the user can as well roll it back, or not make it.
+        can_drop_change = incident.is_foreseen or isinstance(workload, Rollable)
+        if not (can_drop_change and template == _normalize(earlier)):
             yield Trial(edits, is_exact=True)
+        # By now the caller has simulated the trial. If it worked, it is among the fixes.
         if any(fix.complete and fix.edits == edits for fix in incident.fixes):
             return
 
 
-def _value(spec: PodSpec, name: str) -> object:
-    """Return a field of the spec. A manifest may leave out the scheduler that a server fills in."""
+def _field_value(spec: PodSpec, name: str) -> object:
+    """Return a field of the spec, in a form in which a manifest and a stored object agree."""
     value = getattr(spec, name)
-    return "" if (name, value) == ("scheduler_name", DEFAULT_SCHEDULER) else value
+    if name == "scheduler_name" and value == DEFAULT_SCHEDULER:
+        return ""  # the API server fills this in if a manifest leaves it out
+    return value
 
 
-def _earlier_requests(
+def _restore_requests(
     spec: PodSpec, earlier: PodSpec, incident: Incident
 ) -> Iterator[LowerRequest]:
-    """Yield the cuts of the raised requests, except those that the app is known to need."""
+    """Yield an edit that restores each raised request, unless the app is known to need more."""
     pod = incident.pod
     snapshot = incident.cluster.snapshot
     for container in containers_of(spec):
@@ -138,34 +153,37 @@ def _earlier_requests(
                 yield cut
 
 
-def _edits_pod(edits: Edits) -> bool:
+def _are_all_pod_edits(edits: Edits) -> bool:
     return all(isinstance(edit, PodEdit) for edit in edits)
 
 
-def _template_after(edits: Edits, item: Workload) -> PodTemplate:
-    changed: Workload = apply_to_workload(edits, cast("Any", item))
-    return _comparable(changed.template)
+def _template_after(edits: Edits, workload: Workload) -> PodTemplate:
+    changed: Workload = apply_to_workload(edits, cast("Any", workload))
+    return _normalize(changed.template)
 
 
-def _comparable(template: PodTemplate) -> PodTemplate:
-    """Return the template in one spelling. A toleration's operator is Equal if it is left out."""
+def _normalize(template: PodTemplate) -> PodTemplate:
+    """Return the template in a normal form, so that equivalent templates compare as equal."""
     template = as_written(template)
     spec = template.spec
+    # A toleration without an operator means Equal, and the order of tolerations has no effect.
     tolerations = (replace(each, operator=each.operator or "Equal") for each in spec.tolerations)
     return replace(template, spec=replace(spec, tolerations=tuple(sorted(tolerations, key=repr))))
 
 
 def has_plainer_twin(candidate: Candidate, problem: ProblemFacts) -> bool:
-    """Return whether it puts fields back, and another fix names the very same change."""
-    item = problem.workload
-    if item is None or PutFieldsBack.code not in candidate.codes:
+    """Return whether a fix puts fields back, and another working fix yields the same template."""
+    workload = problem.workload
+    if workload is None or PutFieldsBack.code not in candidate.codes:
         return False
-    result = _template_after(candidate.edits, item)
-    twins = (e for e in problem.others if e.edits != candidate.edits and _edits_pod(e.edits))
-    return any(
-        other.complete and not other.rule and _template_after(other.edits, item) == result
-        for other in twins
-    )
+    template = _template_after(candidate.edits, workload)
+    for other in problem.others:
+        if other.edits == candidate.edits or not _are_all_pod_edits(other.edits):
+            continue
+        # A fix with a `rule` is shown only by --details, and so cannot stand in for this one.
+        if other.complete and not other.rule and _template_after(other.edits, workload) == template:
+            return True
+    return False
 
 
 REMEDY: Final = Remedy(propose=_propose)

@@ -1,4 +1,8 @@
-"""Raise the backoffLimit of a Job that would fail because the change stops its pods."""
+"""Proposes a higher backoffLimit for a Job that would fail because a change stops its pods.
+
+For example, a drain evicts a Job's pod, and Kubernetes counts that as one of the Job's failures. A
+`Goal` is the task of removing such a risk from the user's change.
+"""
 
 from collections.abc import Iterator
 from typing import ClassVar, Final
@@ -26,6 +30,7 @@ class RaiseBackoffLimit(Edit):
     proviso: ClassVar[str] = "if its work may start again"
 
     job: str
+    """The Job, as "namespace/name"."""
     limit: int
 
     @property
@@ -45,11 +50,13 @@ class RaiseBackoffLimit(Edit):
         )
 
 
-def _for_failed_job(goal: Goal) -> Iterator[Edits]:
-    """Yield the limit with which a Job survives the loss of its pods."""
+def _propose_for_failed_job(goal: Goal) -> Iterator[Edits]:
+    """Yield a backoffLimit that covers the Job's past failures and the pods that it would lose."""
     job = goal.cluster.snapshot.get(Job, f"{goal.owner.namespace}/{goal.owner.name}")
-    if job and goal.risk.effect and failure_of(goal.run.world, goal.owner):
-        yield (RaiseBackoffLimit(key_of(job), job.status.failed + goal.risk.effect.evicted.max),)
+    effect = goal.risk.effect
+    if job and effect and failure_of(goal.run.world, goal.owner):
+        limit = job.status.failed + effect.evicted.max
+        yield (RaiseBackoffLimit(key_of(job), limit),)
 
 
-REMEDY: Final = Remedy(against_risk={RiskCode.LOSS: _for_failed_job})
+REMEDY: Final = Remedy(against_risk={RiskCode.LOSS: _propose_for_failed_job})

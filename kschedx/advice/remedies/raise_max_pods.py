@@ -1,4 +1,7 @@
-"""Raise the kubelet's maxPods on a node that has room, but no free slot for a pod."""
+"""Proposes a higher maxPods for the kubelet of a node that rejects a pod with "Too many pods".
+
+That helps only if the node has IP addresses for more pods.
+"""
 
 from collections.abc import Iterator
 from typing import Final
@@ -11,12 +14,14 @@ from kschedx.model.cluster.node_kinds import has_addresses_for
 from kschedx.replay.engine.causes.room import TooManyPods
 
 
-def _for_full_node(cause: TooManyPods, on: PodAndRejectingNode) -> Iterator[Edit]:
+def _raise_max_pods(cause: TooManyPods, rejected: PodAndRejectingNode) -> Iterator[Edit]:
+    """Yield at most one edit, with a round limit if the node has the addresses for it."""
     needed = cause.pods + 1
-    for pods in (round_max_pods(needed), needed):
-        if cause.allocatable > 0 and has_addresses_for(pods, on.node):
-            yield RaiseMaxPods(on.node.name, cause.allocatable, pods)
+    # Each change restarts the kubelet, so a limit with some slots to spare is preferred.
+    for max_pods in (round_max_pods(needed), needed):
+        if cause.allocatable > 0 and has_addresses_for(max_pods, rejected.node):
+            yield RaiseMaxPods(rejected.node.name, cause.allocatable, max_pods)
             return
 
 
-REMEDY: Final = Remedy(against_rejection={TooManyPods: _for_full_node})
+REMEDY: Final = Remedy(against_rejection={TooManyPods: _raise_max_pods})

@@ -1,7 +1,9 @@
-"""Give the pod a higher priority, so that it preempts others or gets a node before them.
+"""Proposes a higher priority, so that a pod preempts others or gets a node before them.
 
-That is on a card only if the user asks `preempt`, if a DaemonSet's pod lacks room, if the pod's
-place was taken, or if a volume ties it to its nodes and its own change is not to blame.
+A priority takes room from other workloads. So it is shown by default only if the user runs `kschedx
+preempt`, if a DaemonSet's pod lacks room, if another pod took this pod's place, or if a volume ties
+the pod to its nodes and its own change is not to blame. The first three functions propose
+priorities. The others are the tests by which `advice/rules.py` holds such a fix back.
 """
 
 from collections.abc import Iterator
@@ -32,40 +34,51 @@ from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.simulate.chance import MAX_NODES
 
 _MAX_CLASSES: Final = 3
+"""How many of the lowest priorities are tried, in addition to the highest."""
 
 
-def _over_running_pods(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits]:
-    """Yield the lowest few priorities that may help. If the highest does not help, none does."""
+def _outrank_running_pods(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits]:
+    """Return the lowest few priorities with which the pod may preempt, and then the highest.
+
+    If the highest does not help, none does. The result is empty if the pod preempts already, or if
+    the scheduler rejects it before it looks at any node.
+    """
     is_preempting = attempt.preemption is not None and bool(attempt.preemption.nominated)
     if attempt.prefilter is not None or is_preempting:
         return iter(())
     pod = attempt.pod
     priorities = higher_priorities(pod, cluster, cluster.nodes)
-    edits = [priority_edit(each, pod.pod) for each in priorities]
+    edits = [priority_edit(priority, pod.pod) for priority in priorities]
+    # A PriorityClass that exists is better than one that has to be created.
     edits = [edit for edit in edits if edit.priority_class] or edits
-    if pod.pod.spec.preemption_policy == PREEMPT_NEVER:  # a choice that rules out going higher too
-        edits = [edit for edit in edits[:1] if edit.priority_class or edit.priority == pod.priority]
-    return ((edit,) for edit in [*edits[:_MAX_CLASSES], *edits[_MAX_CLASSES:][-1:]])
+    if edits and pod.pod.spec.preemption_policy == PREEMPT_NEVER:
+        # Somebody has chosen that this pod evicts nobody. So only the mildest edit is proposed,
+        # and not even that if it needs a new class with a higher value.
+        lowest = edits[0]
+        edits = [lowest] if lowest.priority_class or lowest.priority == pod.priority else []
+    if len(edits) > _MAX_CLASSES:
+        edits = [*edits[:_MAX_CLASSES], edits[-1]]
+    return ((edit,) for edit in edits)
 
 
-def _over_competitors(incident: Incident) -> Iterator[Proposal]:
-    """Yield a priority just above the pods that will take the place of a stopped pod.
+def _outrank_competitors(incident: Incident) -> Iterator[Proposal]:
+    """Yield a priority just above the pods that would take the place of a pod that a change stops.
 
-    Other waiting pods would take it in their turn, so it is above those too.
+    The priority is also above the other pods that wait for the same nodes, since they would take
+    the place next.
     """
     takers = pods_in_its_place(incident.facts)
     if not (takers and incident.is_foreseen):
         return
     cluster = incident.cluster
     nodes = TargetPools(incident.pod, cluster).open_nodes
-    own = top_workload(incident.pod, cluster.snapshot)
-    waiting = [view.pod for view in cluster.waiting.values()]
-    competitors = [
-        pod
-        for pod in waiting
-        if top_workload(pod, cluster.snapshot) != own
-        if not nodes.isdisjoint(TargetPools(pod, cluster).open_nodes)
-    ]
+    own_workload = top_workload(incident.pod, cluster.snapshot)
+    competitors = []
+    for waiting in cluster.waiting.values():
+        if top_workload(waiting.pod, cluster.snapshot) == own_workload:
+            continue
+        if not nodes.isdisjoint(TargetPools(waiting.pod, cluster).open_nodes):
+            competitors.append(waiting.pod)
     highest = max(pod.priority for pod in (*takers, *competitors))
 
     # A pod that has the priority already may lack the right to preempt, which the class gives it.
@@ -78,45 +91,54 @@ def _over_competitors(incident: Incident) -> Iterator[Proposal]:
     yield (priority_edit(priority_for(pod, value, cluster.snapshot), pod),)
 
 
-def _as_in_preemption_row(incident: Incident) -> Iterator[Proposal]:
-    """Yield the priority that the Preemption row names, in place of any other."""
-    found = incident.investigation
+def _use_diagnosed_priority(incident: Incident) -> Iterator[Proposal]:
+    """Yield the lowest priority that the diagnosis found to help, in place of any other priority.
+
+    The answer's Preemption row names that priority, so the fix must name the same one.
+    """
+    investigation = incident.investigation
     if incident.is_foreseen or incident.waiting_is_enough or incident.facts.asked_priority:
         return
-    if found is None or incident.outcomes is None or found.helpful_priority is None:
+    if investigation is None or incident.outcomes is None or investigation.helpful_priority is None:
         return
-    priority, chosen = found.helpful_priority
+    priority, preemption = investigation.helpful_priority
     edit = priority_edit(priority, incident.pod)
-    victims = tuple(each.key for each in chosen.victims if not each.terminating)
-    fix = Candidate((edit,), (chosen.node,), dry_run_victims=victims, may_fall_short=True)
-    if not victims or any(each.edits == fix.edits for each in incident.fixes):
+    victims = tuple(victim.key for victim in preemption.victims if not victim.terminating)
+    fix = Candidate((edit,), (preemption.node,), dry_run_victims=victims, may_fall_short=True)
+    if not victims or any(known.edits == fix.edits for known in incident.fixes):
         return
     if not incident.review.is_worth_simulating(fix, with_details=False):
         return
 
     # In a large cluster, this simulation would take longer than all the rest.
-    if len(incident.cluster.nodes) <= MAX_NODES or found.displacement is not None:
+    if len(incident.cluster.nodes) <= MAX_NODES or investigation.displacement is not None:
         with less_extra_work():
             fix = incident.tested(fix)
-    outcome = None if fix.complete else fix.outcome
-    if outcome is not None and (outcome.replaces_pods or not outcome.best.placed):
-        # Its rollout would get stuck, or it misses the pod.
+    failed_outcome = None if fix.complete else fix.outcome
+    if failed_outcome is not None and (
+        failed_outcome.replaces_pods or not failed_outcome.best.placed
+    ):
+        # The rollout that the edit starts would get stuck, or no pod would get a node.
         incident.review.reject(fix, DOES_NOT_HELP)
         return
-    for other in [each for each in incident.fixes if each.codes == fix.codes]:
+    other_priority_fixes = [known for known in incident.fixes if known.codes == fix.codes]
+    for other in other_priority_fixes:
         incident.withdraw(other)
     yield fix
 
 
 def _is_unasked_priority(candidate: Candidate, problem: ProblemFacts) -> bool:
-    """Return whether it raises a priority, and neither `preempt` nor a DaemonSet calls for that."""
+    """Return whether a fix raises a priority, but not for `preempt` or a DaemonSet without room."""
     if problem.pod is None or problem.asked_priority or problem.is_daemon_without_room:
         return False
     return any(isinstance(edit, RaisePriority) for edit in candidate.edits)
 
 
 def has_no_claim_to_priority(candidate: Candidate, problem: ProblemFacts) -> bool:
-    """Return whether it raises the priority of a pod that could run anywhere, and lost no place."""
+    """Return whether a fix raises the priority of a pod that has no reason to outrank others.
+
+    It is a reason that another pod took this pod's place, or that a volume ties it to its nodes.
+    """
     if not (problem.pod and problem.cluster and _is_unasked_priority(candidate, problem)):
         return False
     return not has_claim_to_priority(
@@ -128,12 +150,18 @@ def has_no_claim_to_priority(candidate: Candidate, problem: ProblemFacts) -> boo
 
 
 def overturns_ranking(candidate: Candidate, problem: ProblemFacts) -> bool:
-    """Return whether it invents a class to outrank pods that were ranked at least as high."""
+    """Return whether a fix creates a PriorityClass only to outrank the class of its victims.
+
+    Only the victims whose priority is at least that of the pod count.
+    """
     if not (problem.pod and problem.cluster and _is_unasked_priority(candidate, problem)):
         return False
     victims = (view.pod for view in map(problem.cluster.find, candidate.evicts) if view)
-    higher = [pod for pod in victims if pod.priority >= problem.pod.priority]
-    return any(isinstance(e, RaisePriority) and outbids(e, higher) for e in candidate.edits)
+    equal_or_higher = [pod for pod in victims if pod.priority >= problem.pod.priority]
+    return any(
+        isinstance(edit, RaisePriority) and outbids(edit, equal_or_higher)
+        for edit in candidate.edits
+    )
 
 
 def _is_own_fault(problem: ProblemFacts) -> bool:
@@ -151,7 +179,11 @@ def _is_own_fault(problem: ProblemFacts) -> bool:
 
 
 def moves_outage(candidate: Candidate, problem: ProblemFacts) -> bool:
-    """Return whether a priority costs others their pods, or the culprit its last one."""
+    """Return whether a fix with a higher priority only moves the shortage to another workload.
+
+    It does if a workload that is not to blame ends with too few pods, or if the workload that is to
+    blame loses its last pod.
+    """
     if problem.pod is None or problem.asked_priority:
         return False
     # A DaemonSet may push others out, unless it ran well before its own change.
@@ -162,7 +194,7 @@ def moves_outage(candidate: Candidate, problem: ProblemFacts) -> bool:
 
 
 REMEDY: Final = Remedy(
-    propose=_over_competitors,
-    revise=_as_in_preemption_row,
-    for_unschedulable_pod=_over_running_pods,
+    propose=_outrank_competitors,
+    revise=_use_diagnosed_priority,
+    for_unschedulable_pod=_outrank_running_pods,
 )

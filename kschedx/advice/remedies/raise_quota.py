@@ -1,4 +1,9 @@
-"""Raise the ResourceQuota that refuses the pods, with room for the next rollout."""
+"""Proposes to raise the ResourceQuota that refuses a workload's pods.
+
+The new limit is a round value with room for all the missing pods. The edit also records the limit
+that the next rollout in the namespace needs for its surge pod, so that the fix can include that
+room too.
+"""
 
 from collections.abc import Iterator
 from typing import Final
@@ -30,63 +35,76 @@ from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.snapshot import key_of
 
 
-def _for_refusal(refusal: CreationRefusal, item: Workload, admission: Admission) -> Iterator[Edit]:
+def _edits_for_refusal(
+    refusal: CreationRefusal, workload: Workload, admission: Admission
+) -> Iterator[Edit]:
+    # A `need` of 0 means that the pod omits a request or limit, which no higher quota mends.
     if isinstance(refusal, QuotaRefusal) and refusal.need:
-        yield _raised(refusal, item, admission)
+        yield _raise_quota(refusal, workload, admission)
 
 
-def missing_pods(refusal: QuotaRefusal, item: Workload, admission: Admission) -> int:
-    """Return for how many more pods the quota needs room, with the surge of a rollout."""
+def missing_pods(refusal: QuotaRefusal, workload: Workload, admission: Admission) -> int:
+    """Return for how many more pods the quota needs room, with the surge of a rollout.
+
+    The result is at least 1. A quota on the number of ReplicaSets needs room for just one more.
+    """
     if refusal.resource == REPLICA_SETS:
         return 1
     snapshot = admission.snapshot
-    pods = active_pods(pods_of(snapshot, item))
-    stored = snapshot.get(type(item), key_of(item)) or item
-    rolls = stored.template != item.template or bool(outdated(item, pods, snapshot))
-    most = pods_in_rollout(item, admission) if rolls else item.desired_pods
-    return max(most - len(pods), 1)
+    pods = active_pods(pods_of(snapshot, workload))
+    stored = snapshot.get(type(workload), key_of(workload)) or workload
+    rolls_out = stored.template != workload.template or bool(outdated(workload, pods, snapshot))
+    most_pods = pods_in_rollout(workload, admission) if rolls_out else workload.desired_pods
+    return max(most_pods - len(pods), 1)
 
 
-def _raised(refusal: QuotaRefusal, item: Workload, admission: Admission) -> RaiseQuota:
+def _raise_quota(refusal: QuotaRefusal, workload: Workload, admission: Admission) -> RaiseQuota:
+    """Return the edit that makes room for the missing pods, and notes what a rollout needs."""
     snapshot = admission.snapshot
     resource = refusal.resource
     counted = counted_resource(resource)
     before = full_amount(counted, snapshot.all(ResourceQuota)[refusal.quota].spec.hard[resource])
-    needed = refusal.used + refusal.need * missing_pods(refusal, item, admission)
+    needed = refusal.used + refusal.need * missing_pods(refusal, workload, admission)
     edit = RaiseQuota(refusal.quota, resource, before, round_up(counted, needed), refusal.need)
 
-    surge = 0 if resource == REPLICA_SETS else _largest_surge_pod(refusal, item, admission)
+    surge = 0 if resource == REPLICA_SETS else _largest_surge_pod(refusal, workload, admission)
     if not surge:
         return edit
-    lacking = item.desired_pods - len(active_pods(pods_of(snapshot, item)))
-    at_rest = present_use(refusal, admission) + refusal.need * lacking
-    return replace(edit, for_rollout=round_up(counted, at_rest + surge))
+    missing_replicas = workload.desired_pods - len(active_pods(pods_of(snapshot, workload)))
+    use_between_rollouts = present_use(refusal, admission) + refusal.need * missing_replicas
+    return replace(edit, for_rollout=round_up(counted, use_between_rollouts + surge))
 
 
-def _needs_surge(item: Workload) -> bool:
+def _needs_surge(workload: Workload) -> bool:
     """Return whether a rollout stops no old pod until a new one is Ready."""
-    pods = item.desired_pods
+    pods = workload.desired_pods
     return (
-        isinstance(item, Rollable)
-        and item.surge_pods > 0
-        and item.ready_pods_kept(pods, None) >= pods
+        isinstance(workload, Rollable)
+        and workload.surge_pods > 0
+        and workload.ready_pods_kept(pods, None) >= pods
     )
 
 
-def _largest_surge_pod(refusal: QuotaRefusal, item: Workload, admission: Admission) -> int:
-    """Return the quota that the next rollout in the namespace needs at least, to start at all."""
+def _largest_surge_pod(refusal: QuotaRefusal, workload: Workload, admission: Admission) -> int:
+    """Return how much free quota the namespace needs so that any one rollout can start.
+
+    That is the use of the largest pod among the workloads that start a new pod before they stop an
+    old one. It is 0 if there is no such workload.
+    """
     snapshot = admission.snapshot
-    quota = admission.snapshot.all(ResourceQuota)[refusal.quota]
-    others = snapshot.in_namespace(Deployment, item.namespace).values()
-    # Only a quota without scopes surely counts the pods of the others.
-    is_shared = not (quota.spec.scopes or quota.spec.scope_selector)
-    waiting = (each for each in others if is_shared and _needs_surge(each))
-    pods = (pod for each in waiting for pod in active_pods(pods_of(snapshot, each))[:1])
-    uses = (
-        quota_use(PodView.of(pod, Accounting.of(admission.server)), refusal.resource)
-        for pod in pods
-    )
-    return max([refusal.need * _needs_surge(item), *uses])
+    quota = snapshot.all(ResourceQuota)[refusal.quota]
+    deployments = snapshot.in_namespace(Deployment, workload.namespace).values()
+    surge_uses = [refusal.need if _needs_surge(workload) else 0]
+    # Only a quota without scopes surely counts the pods of the other Deployments.
+    counts_all_pods = not (quota.spec.scopes or quota.spec.scope_selector)
+    for deployment in deployments:
+        if not (counts_all_pods and _needs_surge(deployment)):
+            continue
+        pods = active_pods(pods_of(snapshot, deployment))
+        if pods:
+            view = PodView.of(pods[0], Accounting.of(admission.server))
+            surge_uses.append(quota_use(view, refusal.resource))
+    return max(surge_uses)
 
 
-REMEDY: Final = Remedy(against_refusal=_for_refusal)
+REMEDY: Final = Remedy(against_refusal=_edits_for_refusal)

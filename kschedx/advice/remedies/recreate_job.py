@@ -1,4 +1,9 @@
-"""Delete the Job with which an operator prepares a pod, if it has an outdated template."""
+"""Proposes to delete an operator's Job whose Pending pod still has outdated settings.
+
+Some operators run a Job to prepare a pod, and do not update that Job if the custom resource
+changes. So the Job's pod stays Pending even after the user has corrected the resource. Once the Job
+is deleted, the operator creates a new one with the current settings.
+"""
 
 from collections.abc import Iterator
 from functools import partial
@@ -16,10 +21,15 @@ from kschedx.replay.engine.scheduler import Scheduler
 
 
 def new_job(evidence: Evidence, scheduler: Scheduler) -> Candidate | None:
-    """Return the deletion of the pod's Job, if the pod fits with what its resource now states."""
+    """Return a fix that deletes the pod's Job, if a pod with the current settings would get a node.
+
+    Return None if it would not, or if the pod does not belong to a known Job of an operator.
+    """
     pod = evidence.pod
     cluster = evidence.cluster
     edit = RecreateJob.of(pod, cluster.snapshot) if pod.pending else None
+    # `with_claims` is None for a Job whose deletion was not tested with the real operator.
+    # `winners` are the nodes that the pod can get as it is.
     if edit is None or edit.with_claims is None or evidence.attempt.winners:
         return None
 
@@ -27,16 +37,16 @@ def new_job(evidence: Evidence, scheduler: Scheduler) -> Candidate | None:
     from kschedx.advice.commands.resource_patch import ResourceFields
     from kschedx.changes.deploy.operated.pod_set_change import changed_template
 
-    pods = ResourceFields.of(edit.owner, pod, cluster.snapshot).pods
-    if pods is None:
+    pod_set = ResourceFields.of(edit.owner, pod, cluster.snapshot).pods
+    if pod_set is None:
         return None
-    spec = changed_template(PodTemplate(spec=pod.spec), None, pods).spec
+    spec = changed_template(PodTemplate(spec=pod.spec), None, pod_set).spec
     new_pod = replace(pod, spec=with_copied_resources(pod.spec, spec))
     nodes = scheduler.attempt(cluster.view(new_pod), cluster, dry_runs=False).winners
     if not nodes:
         return None
-    renewal = replace(edit, renew=partial(replace, spec=new_pod.spec))
-    return Candidate((renewal,), nodes=nodes, repairs_cause=True)
+    edit_with_new_spec = replace(edit, renew=partial(replace, spec=new_pod.spec))
+    return Candidate((edit_with_new_spec,), nodes=nodes, repairs_cause=True)
 
 
 def _propose(incident: Incident) -> Iterator[Proposal]:

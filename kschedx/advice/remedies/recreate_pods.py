@@ -1,6 +1,8 @@
-"""Delete pods that their controller does not replace, so that they get the current template.
+"""Proposes to delete pods that block their workload, and that their controller does not replace.
 
-A StatefulSet waits for a pod that is not Ready, even if a later revision would mend it.
+For example, a StatefulSet waits for a pod that is not Ready, even if a later revision would mend
+it. Once the pod is deleted, it comes back with the current template. `_propose` is for a pod that
+is Pending now. `_propose_for_stuck_rollout` is for a change that the user is about to make.
 """
 
 from __future__ import annotations
@@ -60,29 +62,36 @@ class DeleteReplica(DeletePods):
 
 
 def _propose(incident: Incident) -> Iterator[Proposal]:
+    """Yield the deletions that may help a pod that is Pending in the cluster now."""
     evidence = incident.evidence
     if evidence is None or incident.is_foreseen:
         return
-    if (outdated := evidence.what_if.outdated) is not None:
+    outdated = evidence.what_if.outdated
+    if outdated is not None:
         edits: Edits = (RecreatePods(outdated.pods),)
         if outdated.partition:
+            # A pod whose ordinal is below the partition would come back with the old template.
             key = f"{evidence.pod.namespace}/{outdated.workload.name}"
             edits = (LowerPartition(key, outdated.index), *edits)
         yield incident.tested(Candidate(edits, nodes=outdated.nodes, repairs_cause=True))
-    yield from _later_replica(incident, evidence)
+    yield from _delete_later_replica(incident, evidence)
 
 
-def _later_replica(incident: Incident, evidence: Evidence) -> Iterator[Proposal]:
-    """Yield the deletion of a later replica that has taken this pod's node, and repels it."""
-    apart = [each.cause for each in evidence.left if isinstance(each.cause, PodToBeApartFrom)]
-    if not apart or incident.outcomes is None or evidence.gets_new_node:
+def _delete_later_replica(incident: Incident, evidence: Evidence) -> Iterator[Proposal]:
+    """Yield the deletion of a replica with a higher ordinal, if it has taken this pod's node.
+
+    The two replicas cannot share the node because of their pod anti-affinity.
+    """
+    causes = (group.cause for group in evidence.left)
+    conflicts = [cause for cause in causes if isinstance(cause, PodToBeApartFrom)]
+    if not conflicts or incident.outcomes is None or evidence.gets_new_node:
         return
     pod = evidence.pod
-    other = incident.cluster.snapshot.get(Pod, apart[0].pod)
+    other = incident.cluster.snapshot.get(Pod, conflicts[0].pod)
     if other is None or other.metadata.controller != pod.metadata.controller:
         return
-    own_number = ordinal_of(pod)
-    if own_number is None or (ordinal_of(other) or 0) <= own_number:
+    ordinal = ordinal_of(pod)
+    if ordinal is None or (ordinal_of(other) or 0) <= ordinal:
         return
 
     edits = (DeleteReplica(other.spec.node_name, (other.key,)),)
@@ -91,12 +100,13 @@ def _later_replica(incident: Incident, evidence: Evidence) -> Iterator[Proposal]
         yield fix
 
 
-def _for_stuck_rollout(goal: Goal) -> Iterator[Proposal]:
+def _propose_for_stuck_rollout(goal: Goal) -> Iterator[Proposal]:
     """Yield the deletion of the pods that a foreseen rollout would wait for in vain."""
     stuck = goal.rollout
+    # With `doubted_pods`, the rollout is stuck only on the assumption that they never recover.
     if stuck is not None and not stuck.worst.doubted_pods:
         yield from _stuck_pod_edits(stuck)
-        yield from _outdated_pod(goal, stuck)
+        yield from _delete_outdated_pod_after_script(goal, stuck)
 
 
 def _stuck_pod_edits(stuck: StuckRollout) -> Iterator[Edits]:
@@ -104,39 +114,53 @@ def _stuck_pod_edits(stuck: StuckRollout) -> Iterator[Edits]:
 
     These are StatefulSet pods that are not Ready, and pods that never finish terminating.
     """
-    waiting = []
-    ending = []
+    unready_keys = []
+    terminating = []
     for key, pod in stuck.cluster.snapshot.all(Pod).items():
         live = stuck.worst.world.store.pods.get(key)
-        if live is None or not stuck.belongs_to_workload(live.owner) or live.created > 0:
+        if live is None or not stuck.belongs_to_workload(live.owner):
             continue
+        if live.created > 0:
+            continue  # the simulation has replaced the snapshot's pod with one of the same name
         if live.stuck and pod.terminating:
-            ending.append(pod)
+            terminating.append(pod)
         elif stuck.item.has_ordinals and not live.ready:
-            waiting.append(key)
-    if waiting:
-        recreate = RecreatePods(tuple(sorted(waiting)))
+            unready_keys.append(key)
+    if unready_keys:
+        recreate = RecreatePods(tuple(sorted(unready_keys)))
         yield (recreate,)
-        first = min(ordinal_of(stuck.worst.world.store.pods[key].pod) or 0 for key in waiting)
-        if stuck.item.numbers_pods_in_sequence and first < stuck.item.partition:
-            yield LowerPartition(key_of(stuck.item), first), recreate
-    if ending:
-        ending.sort(key=lambda pod: pod.key)
-        keys = tuple(pod.key for pod in ending)
-        finalizers = tuple(pod.metadata.finalizers for pod in ending)
-        yield (EndDeletion(ending[0].spec.node_name, keys, finalizers),)
+        lowest_ordinal = min(
+            ordinal_of(stuck.worst.world.store.pods[key].pod) or 0 for key in unready_keys
+        )
+        if stuck.item.numbers_pods_in_sequence and lowest_ordinal < stuck.item.partition:
+            yield LowerPartition(key_of(stuck.item), lowest_ordinal), recreate
+    if terminating:
+        terminating.sort(key=lambda pod: pod.key)
+        keys = tuple(pod.key for pod in terminating)
+        finalizers = tuple(pod.metadata.finalizers for pod in terminating)
+        yield (EndDeletion(terminating[0].spec.node_name, keys, finalizers),)
 
 
-def _outdated_pod(goal: Goal, stuck: StuckRollout) -> Iterator[Proposal]:
-    """Yield the deletion of a pod that keeps the template of an earlier line of the script."""
+def _delete_outdated_pod_after_script(goal: Goal, stuck: StuckRollout) -> Iterator[Proposal]:
+    """Yield the deletion of a stuck pod that an earlier command of the user's script has created.
+
+    The pod keeps the template of that command. It does not exist before the script, so it is
+    deleted afterwards.
+    """
     script = goal.script
     live = stuck.worst.stuck_pod
-    if script and live and stuck.item.has_ordinals and live.created > 0 and live in stuck.worst.old:
+    if not (script and live and stuck.item.has_ordinals):
+        return
+    is_created_by_script = live.created > 0
+    if is_created_by_script and live in stuck.worst.old:
         edit = RecreatePods((live.key,))
         yield Trial((edit,), scenario=script.scenario.followed_by_deletion(live.pod))
 
 
 REMEDY: Final = Remedy(
     propose=_propose,
-    against_risk={RiskCode.STUCK: _for_stuck_rollout, RiskCode.REFUSED: _for_stuck_rollout},
+    against_risk={
+        RiskCode.STUCK: _propose_for_stuck_rollout,
+        RiskCode.REFUSED: _propose_for_stuck_rollout,
+    },
 )

@@ -1,11 +1,15 @@
-"""The search for fixes for a workload whose pods are not created, for `why`, `check` and rollouts.
+"""The search for fixes for a workload whose pods the API server refuses to create.
 
-An edit is followed by admission again. Once that accepts the pods, the workload is simulated. Each
-further refusal adds an edit, and so does a pod that then gets no node, so that one fix ends all.
+One refusal can hide the next: once a quota is raised, a LimitRange may refuse the pods, and after
+that they may fit no node. So the search applies an edit, replays admission, and adds an edit for
+each further refusal. Once the pods are accepted, it simulates the workload. If a pod then gets no
+node, the edits for that are added as a "second step", so that one fix solves the whole problem.
+
+A `Goal` stands for the risk that a fix must remove, and simulates sets of edits.
 """
 
 from collections.abc import Container, Iterable, Iterator, Sequence
-from itertools import islice
+from itertools import chain
 from typing import Any, Final, cast
 
 from kschedx.advice.candidate import Candidate
@@ -51,7 +55,7 @@ from kschedx.changes.detection.detectors.stuck import stuck_workload
 from kschedx.changes.detection.result import AssessmentOptions
 from kschedx.changes.scenarios.pending_pod import evidence_of
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
-from kschedx.diagnosis.explain.evidence import Subject, workload_evidence
+from kschedx.diagnosis.explain.evidence import Evidence, Subject, workload_evidence
 from kschedx.diagnosis.explain.investigation import Investigation, investigate
 from kschedx.diagnosis.rows.row import Label, Row, result_row
 from kschedx.model.api.core import Namespace, ServiceAccount
@@ -81,187 +85,230 @@ from kschedx.replay.simulate.rollout import Rollout
 from kschedx.replay.simulate.scenario import PlainChange
 
 _MAX_EDITS: Final = 8
-_BACKOFF: Final = Row(
+"""How often a trial is extended with an edit for a further refusal."""
+_RETRY_DELAY_ROW: Final = Row(
     Label.RESULT, "at the controller's next try, which comes within 17m", is_said_once=True
 )
-_SHORT_MEANWHILE: Final = Row(
+"""A controller whose pods are refused retries with an exponential backoff of up to 1000s."""
+_POD_GAP_ROW: Final = Row(
     Label.HARM, "the old pod stops at once, and the new one comes only at the controller's next try"
 )
 _MAX_PODS_OF_SECOND_STEP: Final = 500
 """A larger workload gets no second step, whose search would add a node for each pod."""
 _MAX_SECOND_STEPS: Final = 2
-_ACCEPTED: Final = result_row("the API server accepts its pods")
-_NOT_SIMULATED: Final = Row(Label.UNSURE, "whether its pods then get a node was not checked")
+"""How many fixes for a pod without a node are tried as the second step."""
+_ACCEPTED_ROW: Final = result_row("the API server accepts its pods")
+_NOT_SIMULATED_ROW: Final = Row(Label.UNSURE, "whether its pods then get a node was not checked")
 
 
 class _Trial(Trial, kw_only=True):
-    ended: frozenset[tuple[str, str]] = frozenset()
-    """The refusals against which it has edits."""
+    """A set of edits to try, with what the search needs in order to extend it."""
+
+    addressed: frozenset[tuple[str, str]] = frozenset()
+    """The refusals for which the trial already has edits, as (code, object at fault)."""
     second_step: Edits = ()
-    """The last of its edits, if they are for the pods that are accepted and then get no node."""
+    """The trial's last edits, if they are for pods that are accepted but then get no node."""
 
 
-def edits_against(refusal: CreationRefusal, item: Workload, admission: Admission) -> Iterator[Edit]:
+def edits_against(
+    refusal: CreationRefusal, workload: Workload, admission: Admission
+) -> Iterator[Edit]:
     """Yield the edits of all remedies that end one refusal."""
     for remedy in remedies():
-        yield from remedy.against_refusal(refusal, item, admission)
+        yield from remedy.against_refusal(refusal, workload, admission)
 
 
 class RefusalSolver(Solver[_Trial]):
-    """The search problem of getting a workload's pods created."""
+    """Searches for the edits with which one workload's pods are created. Begin with `solve`."""
 
     def __init__(
         self,
-        item: Workload,
+        workload: Workload,
         snapshot: Snapshot,
         plane: ControlPlane,
         goal: Goal | None = None,
         recorded_for: Owner | None = None,
     ) -> None:
-        """`item` may be a new version of a workload in the snapshot. `goal` is what it must reach.
+        """Prepare the search. `workload` may be a new version of one in the snapshot.
 
-        `recorded_for` is the workload whose record applies, such as an earlier Job of a CronJob.
+        `goal` is the risk of a user's change that the fixes must remove. Without it, the fixes are
+        for this workload alone. `recorded_for` is the workload whose recorded refusals apply, such
+        as an earlier Job of a CronJob.
         """
-        self._item = item
+        self._workload = workload
         self._plane = plane
         self._cluster = plane.initial_state(snapshot).cluster
-        self._written = (
-            self._cluster.with_objects([item]) if item.kind_name in BY_NAME else self._cluster
-        )
-        pod = pod_from_template(item.template, item, item.name, {}, "")
-        self._pod = replace(pod, metadata=replace(pod.metadata, uid=item.metadata.uid))
-        pods = min(item.desired_pods, MAX_PODS_PER_CONTROLLER)
-        nodes = len(self._cluster.nodes)
-        is_affordable = work_to_place(pods, nodes) <= Allowance(SearchKind.FIXES).left
-        self._simulates = bool(nodes) and is_affordable and not why_not_simulated(item)
-        self._recorded_for = recorded_for or Owner.of(item)
-        self._backs_off = has_failure_on_record(snapshot, item) and not item.runs_to_completion
-        self._has_own_answer = goal is None
-        """Whether the fixes are the whole answer, and no change adds its own."""
-        quotas = [] if goal else [each.quota for each in full_quotas(item, snapshot, plane)]
-        self._competitors = waiting_for_quotas(quotas, item, snapshot, plane)
+        self._cluster_with_workload = self._cluster
+        if workload.kind_name in BY_NAME:
+            self._cluster_with_workload = self._cluster.with_objects([workload])
+        pod = pod_from_template(workload.template, workload, workload.name, {}, "")
+        self._pod = replace(pod, metadata=replace(pod.metadata, uid=workload.metadata.uid))
+
+        pod_count = min(workload.desired_pods, MAX_PODS_PER_CONTROLLER)
+        node_count = len(self._cluster.nodes)
+        is_affordable = work_to_place(pod_count, node_count) <= Allowance(SearchKind.FIXES).left
+        can_simulate = node_count > 0 and is_affordable and not why_not_simulated(workload)
+        self._recorded_for = recorded_for or Owner.of(workload)
+        has_failed = has_failure_on_record(snapshot, workload)
+        self._is_in_backoff = has_failed and not workload.runs_to_completion
+        self._is_standalone = goal is None
+        """Whether the search is for this workload alone, and not for a risk of a user's change."""
+        quota_refusals = [] if goal else full_quotas(workload, snapshot, plane)
+        quotas = [refusal.quota for refusal in quota_refusals]
+        self._competitors = waiting_for_quotas(quotas, workload, snapshot, plane)
         """The other workloads that wait for the same quota, and so are in the simulation too."""
-        self._goal = goal or (self._own_goal(snapshot) if self._simulates else None)
-        self._rolls = self._goal is not None and self._goal.rollout is not None
-        self._advice: Sequence[ManualStep] = ()
+        self._goal = goal or (self._standalone_goal(snapshot) if can_simulate else None)
+        """What simulates the edits; None if only admission can be replayed."""
+        self._is_rollout = self._goal is not None and self._goal.rollout is not None
+        self._diagnosis_steps: Sequence[ManualStep] = ()
         self._other_second_steps: list[_Trial] = []
         self._ways_back: Sequence[Iterable[Edits]] = ()
+        """For each way to undo the recent changes that are to blame, the sets of edits to try."""
         self._has_lower_request = False
         """Whether a lower request is known to work with the workload's strategy as it is."""
 
-    def _own_goal(self, snapshot: Snapshot) -> Goal:
-        item = self._item
-        owner = Owner.of(self._item)
-        also = self._competitors
-        if isinstance(item, Rollable):
-            rollout = Rollout(self._plane, snapshot, [item], also=also, deletes_old_pods=True)
+    def _standalone_goal(self, snapshot: Snapshot) -> Goal:
+        """Simulate the workload and its competitors, and return the goal that it gets its pods."""
+        workload = self._workload
+        owner = Owner.of(workload)
+        competitors = self._competitors
+        if isinstance(workload, Rollable):
+            rollout = Rollout(
+                self._plane, snapshot, [workload], also=competitors, deletes_old_pods=True
+            )
             return Goal.of_rollout(StuckRollout(rollout.simulate()))
-        owners = (owner, *map(Owner.of, also))
-        change = Change(
-            (Apply((item, *also)), Settle()), frozenset(owners), setup=(MarkNew(owners),)
-        )
+        owners = (owner, *map(Owner.of, competitors))
+        steps = (Apply((workload, *competitors)), Settle())
+        change = Change(steps, frozenset(owners), setup=(MarkNew(owners),))
         simulated = PlainChange(self._plane, snapshot, change).simulate()
-        return Goal(
-            stuck_workload(owner),
-            simulated,
-            AssessmentOptions(looks_ahead=False),
-        )
+        return Goal(stuck_workload(owner), simulated, AssessmentOptions(looks_ahead=False))
 
     @property
     def _wanted_pods(self) -> int:
         """The number of pods of all workloads that the fixes are for."""
-        alike = [each.item() for each in self._goal.alike] if self._goal else []
-        return sum(item.desired_pods for item in (self._item, *alike, *self._competitors) if item)
+        with_same_cause = [other.item() for other in self._goal.alike] if self._goal else []
+        workloads = (self._workload, *with_same_cause, *self._competitors)
+        return sum(workload.desired_pods for workload in workloads if workload)
 
-    def _tried(self, edits: Edits) -> Tried:
+    def _simulate(self, edits: Edits) -> Tried:
         assert self._goal is not None
-        return self._goal.simulate(Trial(edits, owner=Owner.of(self._item)))
+        return self._goal.simulate(Trial(edits, owner=Owner.of(self._workload)))
 
     def wording(self, *, new: bool) -> Wording:
-        return wording_for(self._pod, self._written, new=new, baseline=self._outcome(()))
+        """Return the context for describing the fixes. `new` means that no pod needs a restart."""
+        baseline = self._outcome(())
+        return wording_for(self._pod, self._cluster_with_workload, new=new, baseline=baseline)
 
     def _is_admitted(self, edits: Edits) -> bool:
         return not self._refusals(edits)
 
-    def solve(self, review: Review, found: Investigation | None = None) -> list[Candidate]:
-        """Return the tested edits, with the investigation's steps that they do not replace."""
-        if found and found.culprit:
+    def solve(self, review: Review, investigation: Investigation | None = None) -> list[Candidate]:
+        """Return the tested fixes, then the diagnosis's manual steps, and the harmful fixes last.
+
+        The manual steps are left out if a tested fix repairs the cause.
+        """
+        if investigation and investigation.culprit:
             self._ways_back = [
-                edits_to_take_back(way, self._pod, self._cluster, self._plane, self._is_admitted)
-                for way in found.culprit.ways_back
+                edits_to_take_back(
+                    changes, self._pod, self._cluster, self._plane, self._is_admitted
+                )
+                for changes in investigation.culprit.ways_back
             ]
-        if found is None and (refused := self._refusals(())):
-            found = self._investigate(refused[0], self._item)
-        self._advice = Proposals(found).manual_steps if found else ()
-        searched = search(self, SearchLimits(max_per_kind=1), review)
-        tested = [self._with_later_effects(each) for each in searched if not each.harm]
-        shown = list(filter(review.would_show, tested))
-        if not any(each.repairs_cause for each in shown):
-            kept = [step for step in self._advice if step.removes_cause or not shown]
-            tested += map(Candidate.of_manual_step, kept)
-        return [*tested, *(each for each in searched if each.harm)]
+        if investigation is None and (refusals := self._refusals(())):
+            investigation = self._investigate(refusals[0], self._workload)
+        self._diagnosis_steps = Proposals(investigation).manual_steps if investigation else ()
+
+        results = search(self, SearchLimits(max_per_kind=1), review)
+        fixes = [self._with_later_effects(fix) for fix in results if not fix.harm]
+        shown = list(filter(review.would_show, fixes))
+        if not any(fix.repairs_cause for fix in shown):
+            steps = [step for step in self._diagnosis_steps if step.removes_cause or not shown]
+            fixes += map(Candidate.of_manual_step, steps)
+        harmful = [fix for fix in results if fix.harm]
+        return [*fixes, *harmful]
 
     def trials(self) -> Iterator[_Trial]:
-        resumes = [
-            step.edits for step in self._advice if step.edits and isinstance(step.edits[0], Resume)
+        """Yield the sets of edits that the search starts from. `replay` may extend each."""
+        resumptions = [
+            step.edits
+            for step in self._diagnosis_steps
+            if step.edits and isinstance(step.edits[0], Resume)
         ]
-        yield from map(_Trial, resumes)
-        if not resumes:
-            for refusal in self._refusals(())[:1]:
-                yield from self._extended(_Trial(()), refusal)
-                admission = Admission(self._cluster.snapshot, self._plane.server)
-                edits = lower_without_surge(refusal, self._item, admission)
-                if edits and self._has_own_answer and not self._has_lower_request:
-                    yield _Trial(edits)
-        for way in self._ways_back:
-            yield from map(_Trial, islice(filter(self._reaches_goal, way), 1))
+        if resumptions:
+            yield from map(_Trial, resumptions)
+        elif refusals := self._refusals(()):
+            yield from self._extend_trial(_Trial(()), refusals[0])
+            admission = Admission(self._cluster.snapshot, self._plane.server)
+            edits = lower_without_surge(refusals[0], self._workload, admission)
+            if edits and self._is_standalone and not self._has_lower_request:
+                yield _Trial(edits)
+        for alternatives in self._ways_back:
+            working = next(filter(self._reaches_goal, alternatives), None)
+            if working is not None:
+                yield _Trial(working)
         yield from self._other_second_steps
 
     def replay(self, trial: _Trial) -> Candidate | _Trial | None:
-        for refusal in self._refusals(trial.edits)[:1]:
-            is_new = (refusal.code, refusal.about) not in trial.ended
-            goes_on = is_new or RaiseQuota in map(type, trial.edits[-1:])
-            if not goes_on or trial.depth >= _MAX_EDITS:
+        """Return a fix if the pods are accepted, else a trial with one more edit, or None."""
+        if refusals := self._refusals(trial.edits):
+            return self._next_trial(trial, refusals[0])
+
+        first_step = tuple(edit for edit in trial.edits if edit not in trial.second_step)
+        if trial.second_step:
+            edits = self._combine_steps(first_step, trial.second_step)
+            if not edits:
                 return None
-            return next(self._extended(trial, refusal), None)
-        first = tuple(edit for edit in trial.edits if edit not in trial.second_step)
-        if not trial.second_step:
-            edits = fitted(first, self._reaches_goal, self._wanted_pods)
-            edits = edits or self._with_second_step(first)
-        elif not (edits := self._together(first, trial.second_step)):
-            return None
-        if not edits and self._rolls and trial.edits[0].changes_strategy:
-            return None
-        if not edits and self._outcome(()):
-            edits = least(trial.edits, lambda fewer: not self._refusals(fewer))
-        edits = tuple(e.with_room_to_roll() if isinstance(e, RaiseQuota) else e for e in edits)
-        if self._goal is not None and self._goal.rollout is None:
-            # That room goes to the pods that the change stops, so none is promised.
-            edits = tuple(
-                replace(e, for_rollout=0) if isinstance(e, RaiseQuota) else e for e in edits
-            )
-        if not self._has_own_answer:
-            edits = tuple(map(self._with_room_for_bystanders, edits))
+        else:
+            edits = fitted(first_step, self._reaches_goal, self._wanted_pods)
+            edits = edits or self._with_second_step(first_step)
+        if not edits:
+            # No amounts reach the goal, so the fix only gets the pods accepted.
+            if self._is_rollout and trial.edits[0].changes_strategy:
+                return None
+            if self._outcome(()):
+                edits = least(trial.edits, self._is_admitted)
+        edits = tuple(map(self._with_spare_quota, edits))
+
         fix = self._with_all_victims(self._tested(edits or trial.edits))
         self._has_lower_request |= LowerRequest.code in fix.codes
-        if not set(fix.codes) <= {edit.code for edit in first}:
-            fix = fix.with_rows(*self._why_second_step(first))
-        kind = kind_of(first)  # a second step does not change what the fix is about
+        has_second_step = not set(fix.codes) <= {edit.code for edit in first_step}
+        if has_second_step:
+            fix = fix.with_rows(*self._explain_second_step(first_step))
+        kind = kind_of(first_step)  # a second step does not change what the fix is about
         return replace(
             fix, stated_kind=kind if kind.is_repair else None, repairs_cause=kind.is_repair
         )
 
-    def _with_room_for_bystanders(self, edit: Edit) -> Edit:
+    def _next_trial(self, trial: _Trial, refusal: CreationRefusal) -> _Trial | None:
+        """Return the trial with the best edit against a remaining refusal; None to give up."""
+        is_new = (refusal.code, refusal.about) not in trial.addressed
+        # If a refusal comes back, its edit has failed. Only a quota can simply be raised again.
+        just_raised_quota = bool(trial.edits) and type(trial.edits[-1]) is RaiseQuota
+        if not (is_new or just_raised_quota) or trial.depth >= _MAX_EDITS:
+            return None
+        return next(self._extend_trial(trial, refusal), None)
+
+    def _with_spare_quota(self, edit: Edit) -> Edit:
+        """Add room for the next rollout to a raised quota. Other edits stay as they are."""
+        if not isinstance(edit, RaiseQuota):
+            return edit
+        raised = edit.with_room_to_roll()
+        if self._goal is not None and self._goal.rollout is None:
+            # That room goes to the pods that the change stops, so the fix must not promise it.
+            raised = replace(raised, for_rollout=0)
+        return raised if self._is_standalone else self._with_room_for_bystanders(raised)
+
+    def _with_room_for_bystanders(self, edit: RaiseQuota) -> RaiseQuota:
         """Raise a quota further, for the workloads outside the change that wait for it already.
 
         The simulation of a change leaves their controllers alone, but they may take the room first.
         """
-        if not isinstance(edit, RaiseQuota) or self._goal is None:
+        if self._goal is None:
             return edit
         snapshot = self._goal.cluster.snapshot
         admission = Admission(snapshot, self._plane.server)
         needed = 0
-        for other in waiting_for_quotas([edit.quota], self._item, snapshot, self._plane):
+        for other in waiting_for_quotas([edit.quota], self._workload, snapshot, self._plane):
             if Owner.of(other) in self._goal.run.world.subjects:
                 continue
             for refusal in full_quotas(other, snapshot, self._plane):
@@ -272,170 +319,220 @@ class RefusalSolver(Solver[_Trial]):
         return replace(edit, after=round_up(counted_resource(edit.resource), edit.after + needed))
 
     def _with_later_effects(self, fix: Candidate) -> Candidate:
-        if self._goal is not None and self._has_own_answer:
-            fix = self._tried(fix.edits).with_next_rollout(fix)
+        """Add what follows the fix: the next rollout, room for others, and the retry delay."""
+        if self._goal is not None and self._is_standalone:
+            fix = self._simulate(fix.edits).with_next_rollout(fix)
         if self._competitors and RaiseQuota.code in fix.codes and fix.complete:
-            names = join_few_names([each.name for each in self._competitors])
+            names = join_few_names([competitor.name for competitor in self._competitors])
             wait = inflect(len(self._competitors), "waits", "wait")
             fix = fix.with_rows(
                 Row(Label.NOTE, f"that has room for {names} too, which {wait} for it")
             )
-        is_woken = any(isinstance(edit, PodEdit | Resume | ReduceReplicas) for edit in fix.edits)
-        if self._backs_off and not is_woken:
-            fix = fix.with_rows(_BACKOFF)
-            dips = fix.outcome and fix.outcome.lowest_ready < fix.outcome.ready_before
-            if dips and any(edit.changes_strategy for edit in fix.edits):
-                fix = fix.with_rows(_SHORT_MEANWHILE)
+        # After these edits the controller acts at once. After others, it waits out its backoff.
+        ends_backoff = any(
+            isinstance(edit, PodEdit | Resume | ReduceReplicas) for edit in fix.edits
+        )
+        if self._is_in_backoff and not ends_backoff:
+            fix = fix.with_rows(_RETRY_DELAY_ROW)
+            loses_ready_pod = fix.outcome and fix.outcome.lowest_ready < fix.outcome.ready_before
+            if loses_ready_pod and any(edit.changes_strategy for edit in fix.edits):
+                fix = fix.with_rows(_POD_GAP_ROW)
         return fix
 
-    def _extended(self, trial: _Trial, refusal: CreationRefusal) -> Iterator[_Trial]:
+    def _extend_trial(self, trial: _Trial, refusal: CreationRefusal) -> Iterator[_Trial]:
         """Yield the trial with each edit that may end the refusal, the best first."""
-        item, snapshot = self._apply(trial.edits)
-        candidates = list(edits_against(refusal, item, Admission(snapshot, self._plane.server)))
+        new_edits = self._possible_edits(trial, refusal)
+        addressed = trial.addressed | {(refusal.code, refusal.about)}
+        # A trial that has raised a quota prefers to raise quotas for further refusals too.
+        raises_quota = RaiseQuota in map(type, trial.edits)
+        new_edits.sort(
+            key=lambda edit: (raises_quota and type(edit) is not RaiseQuota, edit.remedy)
+        )
+        for edit in new_edits:
+            of_same_field = [
+                other for other in trial.edits if _edited_field(other) == _edited_field(edit)
+            ]
+            last_edit = edit
+            if of_same_field:
+                # A higher quota replaces the earlier one. Any other edit would undo the earlier.
+                if not isinstance(edit, RaiseQuota):
+                    continue
+                earlier = of_same_field[0]
+                if isinstance(earlier, RaiseQuota):
+                    last_edit = replace(edit.for_more(self._wanted_pods), before=earlier.before)
+            kept_edits = (other for other in trial.edits if other not in of_same_field)
+            yield _Trial((*kept_edits, last_edit), addressed=addressed)
+
+    def _possible_edits(self, trial: _Trial, refusal: CreationRefusal) -> list[Edit]:
+        """Return the edits that may end a refusal which remains after the trial's edits."""
+        workload, snapshot = self._apply(trial.edits)
+        edits = list(edits_against(refusal, workload, Admission(snapshot, self._plane.server)))
         if refusal.code.endswith("-missing"):
-            advice = Proposals(self._investigate(refusal, item)).manual_steps
-            meant = (
-                correction
-                for step in advice
-                for correction in step.edits
-                if isinstance(correction, CorrectValue)
-            )
-            is_unread = refusal.code == NO_SERVICE_ACCOUNT
-            candidates += (
-                CorrectServiceAccount(correction) if is_unread else correction
-                for correction in meant
-            )
-        elif (
-            isinstance(refusal, QuotaRefusal)
-            and refusal.need
-            and isinstance(item, Rollable)
-            and self._rolls
-        ):
-            candidates += () if trial.edits else leaner_strategies(item)
-        ended = trial.ended | {(refusal.code, refusal.about)}
-        raises = RaiseQuota in map(type, trial.edits)  # such a fix goes on that way
-        candidates.sort(key=lambda edit: (raises and type(edit) is not RaiseQuota, edit.remedy))
-        for edit in candidates:
-            # A later amount for a field replaces an earlier one of a quota, and would undo any
-            # other.
-            same = [other for other in trial.edits if _field(other) == _field(edit)]
-            if not same or isinstance(edit, RaiseQuota):
-                last = edit
-                if isinstance(edit, RaiseQuota) and same and isinstance(same[0], RaiseQuota):
-                    last = replace(edit.for_more(self._wanted_pods), before=same[0].before)
-                edits = *(other for other in trial.edits if other not in same), last
-                yield _Trial(edits, ended=ended)
+            # The name of the missing object may be misspelt, which the diagnosis finds out.
+            steps = Proposals(self._investigate(refusal, workload)).manual_steps
+            for edit in chain.from_iterable(step.edits for step in steps):
+                if isinstance(edit, CorrectValue):
+                    # kschedx's pod type lacks serviceAccountName, so that needs its own edit.
+                    is_account = refusal.code == NO_SERVICE_ACCOUNT
+                    edits.append(CorrectServiceAccount(edit) if is_account else edit)
+        elif self._is_rollout and not trial.edits:
+            # A rollout that stops old pods first needs less of the quota.
+            is_quota_full = isinstance(refusal, QuotaRefusal) and bool(refusal.need)
+            if is_quota_full and isinstance(workload, Rollable):
+                edits += leaner_strategies(workload)
+        return edits
 
     def _apply(self, edits: Edits) -> tuple[Workload, Snapshot]:
+        """Return the workload and the cluster as they are after the edits."""
         _, cluster = apply_all(edits, self._pod, self._cluster)
-        return apply_to_workload(edits, cast("Any", self._item)), cluster.snapshot
+        return apply_to_workload(edits, cast("Any", self._workload)), cluster.snapshot
 
-    def _investigate(self, refusal: CreationRefusal, item: Workload) -> Investigation:
-        state = WorkloadState(*Owner.of(item), item.desired_pods, 0, 0, (refusal,))
-        return investigate(workload_evidence(item, self._written, None, Subject(item, (), state)))
+    def _investigate(self, refusal: CreationRefusal, workload: Workload) -> Investigation:
+        """Diagnose the workload as if it had no pods, and `refusal` were the only reason."""
+        state = WorkloadState(*Owner.of(workload), workload.desired_pods, 0, 0, (refusal,))
+        subject = Subject(workload, (), state)
+        return investigate(workload_evidence(workload, self._cluster_with_workload, None, subject))
 
     def _refusals(self, edits: Edits) -> Sequence[CreationRefusal]:
-        """Return what refuses the workload's pods after the edits."""
-        item, snapshot = self._apply(edits)
+        """Return the reasons for which the workload's pods are still refused after the edits."""
+        workload, snapshot = self._apply(edits)
         admission = Admission(snapshot, self._plane.server)
-        refusals = self._plane.refusals.of(item, admission, self._recorded_for)
-        # What only may follow from another workload's trouble leaves the outcome not checked.
-        if found := [r for r in refusals if r.is_certain or (r.report and not r.reporter)]:
-            return found
+        # An uncertain refusal counts only if this workload's own controller has reported it. One
+        # that another workload has reported only leaves the outcome not checked.
+        refusals = [
+            refusal
+            for refusal in self._plane.refusals.of(workload, admission, self._recorded_for)
+            if refusal.is_certain or (refusal.report and not refusal.reporter)
+        ]
+        if refusals:
+            return refusals
+
         if self._goal is None:
-            found = list(next_quota_refusals(item, pods_of(snapshot, item), admission))
-            is_leaner = any(isinstance(edit, SetStrategy) for edit in edits)
-            # Its old pods then go first, and the lower request was computed to fit after that.
-            cuts = {edit.resource for edit in edits if is_leaner and isinstance(edit, LowerRequest)}
-            return [each for each in found if _quota_resource(each) not in cuts]
-        tried = self._tried(edits)
+            later = list(next_quota_refusals(workload, pods_of(snapshot, workload), admission))
+            if not any(isinstance(edit, SetStrategy) for edit in edits):
+                return later
+            # The old pods then stop first, and a lower request was computed to fit after that.
+            lowered = {edit.resource for edit in edits if isinstance(edit, LowerRequest)}
+            return [refusal for refusal in later if _quota_resource(refusal) not in lowered]
+        tried = self._simulate(edits)
         if tried.refusals or RaiseQuota not in map(type, edits):
             return tried.refusals
         # Other workloads wait for the same quota, and may take the new room first.
         raised = {edit.quota for edit in edits if isinstance(edit, RaiseQuota)}
-        return [each for each in tried.quota_refusals if each.quota in raised]
+        return [refusal for refusal in tried.quota_refusals if refusal.quota in raised]
 
     def _outcome(self, edits: Edits) -> Outcome | None:
-        return None if self._goal is None else self._tried(edits).outcome
+        return None if self._goal is None else self._simulate(edits).outcome
 
     def _reaches_goal(self, edits: Edits) -> bool:
-        outcome = None if self._refusals(edits) else self._outcome(edits)
-        if outcome is not None and not (self._rolls or self._has_own_answer):
-            return self._tried(edits).reaches_goal
-        return outcome is not None and outcome.reaches_goal and not self._tried(edits).still_failing
+        """Return whether the pods are accepted, and a simulation shows the problem solved."""
+        if self._refusals(edits):
+            return False
+        outcome = self._outcome(edits)
+        if outcome is None:
+            return False
+        if self._is_rollout or self._is_standalone:
+            return outcome.reaches_goal and not self._simulate(edits).still_failing
+        return self._simulate(edits).reaches_goal
 
     def _tested(self, edits: Edits) -> Candidate:
+        """Return the edits as a fix, with their simulated outcome if a simulation is possible."""
         if self._goal is not None:
-            return self._goal.tested(self._tried(edits).trial)
-        fix = Candidate(edits, may_fall_short=True).with_rows(_ACCEPTED, _NOT_SIMULATED)
+            return self._goal.tested(self._simulate(edits).trial)
+        fix = Candidate(edits, may_fall_short=True).with_rows(_ACCEPTED_ROW, _NOT_SIMULATED_ROW)
         return replace(fix, harm=forbidden_reason(edits, self._pod, self._cluster))
 
     def _with_all_victims(self, fix: Candidate) -> Candidate:
-        """Simulate other orders of events if the new pods preempt, or may until a node joins."""
-        if not (self._has_own_answer and fix.outcome) or fix.harm:
+        """Return the fix with an outcome over several orders of events, if its pods may preempt.
+
+        They may if they evicted pods in the first simulation, or while a new node has not joined.
+        """
+        if not (self._is_standalone and fix.outcome) or fix.harm:
             return fix
-        item, snapshot = self._apply(fix.edits)
-        if not isinstance(item, Rollable):
+        workload, snapshot = self._apply(fix.edits)
+        if not isinstance(workload, Rollable):
             return fix
         before = self._plane.initial_state(self._cluster.snapshot)
-        experiment = Experiment(self._plane, before, snapshot, Owner.of(item), item)
+        experiment = Experiment(self._plane, before, snapshot, Owner.of(workload), workload)
         experiment = with_new_nodes(experiment, fix.edits)
         outcome = experiment.outcome() if fix.evicts or experiment.late else None
         is_same_end = outcome is not None and outcome.reaches_goal == fix.complete
         return fix.with_outcome(outcome) if is_same_end else fix
 
     def _with_second_step(self, edits: Edits) -> Edits:
-        """Add what `why` has for the pod that then stays Pending; none if that is not enough."""
+        """Return the edits, followed by those that get the accepted pods a node.
+
+        The result is empty if the lack of a node is not what stops the workload, or if no second
+        step is enough.
+        """
         outcome = self._outcome(edits)
         if not (outcome and outcome.stop and outcome.stop.code is StopCode.NO_NODE):
             return ()
         if outcome.wanted > _MAX_PODS_OF_SECOND_STEP:
             return ()
-        world = self._tried(edits).world
+        world = self._simulate(edits).world
         evidence = evidence_of(world, world.store.pods[outcome.stop.pod])
         if outcome.not_checked or edits[0].changes_strategy or not is_fixable(evidence.attempt):
             return ()
+
+        fixes = self._fixes_for_pending_pod(evidence, edits)
+        combinations = (self._combine_steps(edits, fix.edits) for fix in fixes[:_MAX_SECOND_STEPS])
+        combined = next(filter(None, combinations), ())
+        second_step = combined[len(edits) :]
+        if any(isinstance(edit, PodEdit) for edit in second_step):
+            # Later, also try a new node, with which the pod can stay as it is.
+            new_node = next((fix.edits for fix in fixes if fix.codes == (AddNode.code,)), None)
+            if new_node is not None:
+                self._other_second_steps.append(_Trial((*edits, *new_node), second_step=new_node))
+        return combined
+
+    def _fixes_for_pending_pod(self, evidence: Evidence, first_step: Edits) -> list[Candidate]:
+        """Return the harmless fixes for a pod that is Pending in the simulation of `first_step`."""
         proposals = Proposals(investigate(replace(evidence, planned=True)))
         scaling = self._plane.autoscaling
         autoscaler = scaling and scaling.of(self._cluster)
 
-        def allows(more: Edits) -> bool:  # the simulation's own nodes and pods are not real
-            is_new = {*map(_field, more)}.isdisjoint(map(_field, edits))
-            is_real = all(_is_real(edit, self._cluster.nodes) for edit in more)
+        def allows(edits: Edits) -> bool:
+            fields = set(map(_edited_field, edits))
+            changes_other_fields = fields.isdisjoint(map(_edited_field, first_step))
+            can_be_made = all(_edits_real_object(edit, self._cluster.nodes) for edit in edits)
             if autoscaler:
-                is_real &= not any(is_up_to(autoscaler, edit, self._cluster) for edit in more)
-            return is_new and is_real and proposals.proposer.allows(more)
+                can_be_made &= not any(is_up_to(autoscaler, edit, self._cluster) for edit in edits)
+            return changes_other_fields and can_be_made and proposals.proposer.allows(edits)
 
         hints = Hints(proposals.edits, allows, never_met=evidence.oversized_resources)
         scheduler = self._plane.scheduler_for(self._pod)
-        solved = solve_pod(evidence.attempt, evidence.cluster, scheduler, hints, Review())
-        fixes = [each for each in solved if not each.harm]
+        results = solve_pod(evidence.attempt, evidence.cluster, scheduler, hints, Review())
+        fixes = [fix for fix in results if not fix.harm]
         if scaling:
             cluster = evidence.cluster
-            fixes[:0] = node_pool_fixes(evidence.pod, cluster, scaling.of(cluster)).items[:1]
-        seconds = (fix.edits for fix in fixes[:_MAX_SECOND_STEPS])
-        both = next(filter(None, (self._together(edits, each) for each in seconds)), ())
-        if any(isinstance(edit, PodEdit) for edit in both[len(edits) :]):  # nodes keep it as it is
-            nodes = (fix.edits for fix in fixes if fix.codes == (AddNode.code,))
-            trials = (_Trial((*edits, *each), second_step=each) for each in nodes)
-            self._other_second_steps += islice(trials, 1)
-        return both
+            pool_changes = node_pool_fixes(evidence.pod, cluster, scaling.of(cluster)).items
+            if pool_changes:
+                fixes.insert(0, pool_changes[0])
+        return fixes
 
-    def _together(self, first: Edits, second: Edits) -> Edits:
-        both = fitted((*first, *second), self._reaches_goal, self._wanted_pods)
-        # With another first step, another fix does it alone.
-        is_whole = both and both[0].code == first[0].code and not self._tested(both).harm
-        return both if is_whole else ()
+    def _combine_steps(self, first: Edits, second: Edits) -> Edits:
+        """Return both steps with the mildest amounts that work; empty if they make no good fix."""
+        combined = fitted((*first, *second), self._reaches_goal, self._wanted_pods)
+        # `fitted` drops needless edits. If it drops the first, the rest is another fix by itself.
+        keeps_first_step = combined and combined[0].code == first[0].code
+        return combined if keeps_first_step and not self._tested(combined).harm else ()
 
-    def _why_second_step(self, first: Edits) -> Iterator[Row]:
-        pods = active_pods_of(Owner.of(self._item), self._tried(first).world.store)
+    def _explain_second_step(self, first: Edits) -> Iterator[Row]:
+        """Yield a note on how many pods get no node with the first step alone."""
+        pods = active_pods_of(Owner.of(self._workload), self._simulate(first).world.store)
         if count := sum(live.active and not live.node for live in pods):
             step = "the higher quota" if isinstance(first[0], RaiseQuota) else "the first step"
-            left = f"{format_count(count, 'pod')} still {inflect(count, 'fits', 'fit')} no node"
-            yield Row(Label.NOTE, f"with {step} alone, {left}", is_replayed=True)
+            fit = inflect(count, "fits", "fit")
+            note = f"with {step} alone, {format_count(count, 'pod')} still {fit} no node"
+            yield Row(Label.NOTE, note, is_replayed=True)
 
 
-def _is_real(edit: Edit, nodes: Container[str]) -> bool:
+def _edits_real_object(edit: Edit, nodes: Container[str]) -> bool:
+    """Return whether an edit is for the pod's spec or for one of the cluster's real `nodes`.
+
+    A simulation has nodes and pods of its own, which the user cannot edit.
+    """
     if isinstance(edit, AddNode):
         return edit.like in nodes
     return isinstance(edit, PodEdit) or (isinstance(edit, NodeEdit) and edit.node in nodes)
@@ -445,35 +542,38 @@ def _quota_resource(refusal: CreationRefusal) -> str:
     return refusal.resource.removeprefix("requests.") if isinstance(refusal, QuotaRefusal) else ""
 
 
-def _field(edit: Edit) -> object:
+def _edited_field(edit: Edit) -> object:
     """Return a key that is equal for edits of the same field."""
     match edit:
         case RaiseQuota():
             return edit.quota, edit.resource
         case SetResources():
-            return edit.side, edit.resource, edit.amounts[0][0]
+            first_container, _ = edit.amounts[0]
+            return edit.side, edit.resource, first_container
         case LowerRequest():
             return "requests", edit.resource, edit.container
     return edit
 
 
 def for_refused_pod(goal: Goal, owner: Owner, review: Review) -> Iterator[Candidate]:
-    """Yield what `why` has for a workload whose pods the change leaves refused."""
-    item = goal.rollout.worst.item if goal.rollout else goal.item(owner)
-    if item is None:
+    """Yield the fixes for the workload `owner`, whose pods are refused after the user's change."""
+    workload = goal.rollout.worst.item if goal.rollout else goal.item(owner)
+    if workload is None:
         return
     # Admission sees the limits and classes as the change leaves them.
     before = goal.cluster.snapshot
-    now = goal.run.world.snapshot
+    after = goal.run.world.snapshot
     kinds = LimitRange, Namespace, PriorityClass, ResourceQuota, ServiceAccount
     snapshot = replace(
-        before, objects={**before.objects, **{kind: now.all(kind) for kind in kinds}}
+        before, objects={**before.objects, **{kind: after.all(kind) for kind in kinds}}
     )
-    problem = RefusalSolver(item, snapshot, goal.run.scenario.control_plane, goal)
-    # To create again what the change deletes is no fix.
-    deletes = any(before.all(kind).keys() - now.all(kind).keys() for kind in NAMED.values())
-    for fix in problem.solve(review):
-        if fix.harm or (deletes and fix.remedy_kind is RemedyKind.CREATE_MISSING):
+    solver = RefusalSolver(workload, snapshot, goal.run.scenario.control_plane, goal)
+    # It is no fix to recreate a class or a ServiceAccount that the change deletes.
+    deletes_named_object = any(
+        before.all(kind).keys() - after.all(kind).keys() for kind in NAMED.values()
+    )
+    for fix in solver.solve(review):
+        if fix.harm or (deletes_named_object and fix.remedy_kind is RemedyKind.CREATE_MISSING):
             continue
         if not fix.replayed:
             yield price_for_own_pod(fix, wording_for(goal.pod(owner), goal.cluster, new=True))

@@ -1,6 +1,8 @@
-"""Raise the maximum or the default limit of the LimitRange that refuses the pods.
+"""Proposes to raise the maximum or the default limit of a LimitRange that refuses new pods.
 
-A maximum is a policy. It is raised on a card only if it is newer than the amounts that it refuses.
+For example, a container has a memory limit of 6Gi, and the LimitRange allows 2Gi. A maximum is
+somebody's policy. So the fix is shown by default only if the maximum is newer than the amounts that
+it refuses, and otherwise only with --details.
 """
 
 from collections.abc import Iterator
@@ -14,7 +16,7 @@ from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.base.record import replace
 from kschedx.model.api.json_patch import json_patch
 from kschedx.model.api.meta import Object
-from kschedx.model.api.pod import Pod
+from kschedx.model.api.pod import Pod, PodSpec, ResourceRequirements
 from kschedx.model.api.policy import LimitRange
 from kschedx.model.api.quantity import Quantity, format_exact, scheduler_amount
 from kschedx.model.api.workloads.workload import Workload
@@ -44,7 +46,8 @@ class RaiseDefaultLimit(Edit):
     def message(self) -> str:
         return f"raise the default {self.resource} limit of LimitRange {self.name} to {self.limit}"
 
-    def _versions(self, pod: Pod, cluster: ClusterView) -> tuple[LimitRange, LimitRange]:
+    def _before_and_after(self, pod: Pod, cluster: ClusterView) -> tuple[LimitRange, LimitRange]:
+        """Return the LimitRange as it is stored, and with the higher default."""
         stored = cluster.snapshot.all(LimitRange)[f"{pod.namespace}/{self.name}"]
         limits = tuple(
             replace(item, default=item.default | {self.resource: self.limit})
@@ -55,10 +58,11 @@ class RaiseDefaultLimit(Edit):
         return stored, replace(stored, spec=replace(stored.spec, limits=limits))
 
     def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
-        return pod, cluster.with_objects([self._versions(pod, cluster)[1]])
+        _, raised = self._before_and_after(pod, cluster)
+        return pod, cluster.with_objects([raised])
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
-        stored, raised = self._versions(pod, cluster)
+        stored, raised = self._before_and_after(pod, cluster)
         return self.patch_step(ObjectIdentity.of(stored), json_patch(stored, raised))
 
 
@@ -73,7 +77,7 @@ class RaiseMaximum(Edit):
     namespace: str
     name: str
     place: int
-    """The position of the maximum's item in the LimitRange's list."""
+    """The index of the item in the LimitRange's `spec.limits` that has the maximum."""
     resource: str
     before: Quantity
     after: Quantity
@@ -83,31 +87,36 @@ class RaiseMaximum(Edit):
         amounts = f"from {self.before} to {self.after}"
         return f"raise the maximum {self.resource} of LimitRange {self.name} {amounts}"
 
-    def _stored_in(self, cluster: ClusterView) -> LimitRange:
+    def _limit_range_in(self, cluster: ClusterView) -> LimitRange:
         return cluster.snapshot.all(LimitRange)[f"{self.namespace}/{self.name}"]
 
-    def _raised(self, stored: LimitRange) -> LimitRange:
+    def _with_higher_maximum(self, stored: LimitRange) -> LimitRange:
         items = list(stored.spec.limits)
         item = items[self.place]
         items[self.place] = replace(item, max=item.max | {self.resource: self.after})
         return replace(stored, spec=replace(stored.spec, limits=tuple(items)))
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
-        return cluster.with_objects([self._raised(self._stored_in(cluster))])
+        return cluster.with_objects([self._with_higher_maximum(self._limit_range_in(cluster))])
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
-        stored = self._stored_in(cluster)
-        return self.patch_step(ObjectIdentity.of(stored), json_patch(stored, self._raised(stored)))
+        stored = self._limit_range_in(cluster)
+        return self.patch_step(
+            ObjectIdentity.of(stored), json_patch(stored, self._with_higher_maximum(stored))
+        )
 
 
-def _for_refusal(refusal: CreationRefusal, item: Workload, admission: Admission) -> Iterator[Edit]:
+def _edits_for_refusal(
+    refusal: CreationRefusal, workload: Workload, admission: Admission
+) -> Iterator[Edit]:
     if not (isinstance(refusal, ResourceRefusal) and refusal.name):
         return
     if refusal.code == "resources-invalid" and refusal.injected:
-        # No edit of the template reaches that container.
+        # The LimitRange's default limit clashes with an injected container's request. No edit of
+        # the template reaches that container, so the default has to rise.
         yield RaiseDefaultLimit(refusal.name, refusal.resource, refusal.accepted["limits"])
-    elif stored := admission.snapshot.get(LimitRange, f"{item.namespace}/{refusal.name}"):
-        yield from _higher_maxima(stored, refusal.resource, next_pod_of(item, admission))
+    elif stored := admission.snapshot.get(LimitRange, f"{workload.namespace}/{refusal.name}"):
+        yield from _higher_maxima(stored, refusal.resource, next_pod_of(workload, admission))
 
 
 def _higher_maxima(stored: LimitRange, resource: str, pod: Pod) -> Iterator[Edit]:
@@ -116,7 +125,7 @@ def _higher_maxima(stored: LimitRange, resource: str, pod: Pod) -> Iterator[Edit
     for container in containers_of(pod.spec):
         resources = container.resources
         stated = (resources.requests.get(resource, 0), resources.limits.get(resource, 0))
-        amounts.append(max(scheduler_amount(resource, each) for each in stated))
+        amounts.append(max(scheduler_amount(resource, quantity) for quantity in stated))
 
     for place, limit in enumerate(stored.spec.limits):
         if limit.type not in ("Container", "Pod") or resource not in limit.max:
@@ -129,23 +138,26 @@ def _higher_maxima(stored: LimitRange, resource: str, pod: Pod) -> Iterator[Edit
 
 
 def raises_standing_maximum(candidate: Candidate, problem: ProblemFacts) -> bool:
-    """Return whether it raises a maximum that was there before the workload came to exceed it."""
-    raised = [edit for edit in candidate.edits if isinstance(edit, RaiseMaximum)]
-    if not raised:
+    """Return whether a fix raises a maximum that is older than the amounts which exceed it."""
+    if not any(isinstance(edit, RaiseMaximum) for edit in candidate.edits):
         return False
-    changes = problem.culprit.changes if problem.culprit else ()
-    if any(change.object.kind == LimitRange.kind_name for change in changes):
+    blamed_changes = problem.culprit.changes if problem.culprit else ()
+    if any(change.object.kind == LimitRange.kind_name for change in blamed_changes):
         return False
-    item = problem.workload
-    if item is None or problem.cluster is None:
+    workload = problem.workload
+    if workload is None or problem.cluster is None:
         return True
 
-    # Pods that were admitted with the amounts show that the maximum came later.
-    specs = [pod.spec for pod in pods_of(problem.cluster.snapshot, item)]
+    # Pods that were admitted with the same amounts show that the maximum came later.
+    earlier_specs = [pod.spec for pod in pods_of(problem.cluster.snapshot, workload)]
     if problem.before_change is not None:
-        specs.append(problem.before_change.spec)
-    wanted = [each.resources for each in containers_of(item.template.spec)]
-    return all([each.resources for each in containers_of(spec)] != wanted for spec in specs)
+        earlier_specs.append(problem.before_change.spec)
+    wanted = _container_resources(workload.template.spec)
+    return all(_container_resources(spec) != wanted for spec in earlier_specs)
 
 
-REMEDY: Final = Remedy(against_refusal=_for_refusal)
+def _container_resources(spec: PodSpec) -> list[ResourceRequirements]:
+    return [container.resources for container in containers_of(spec)]
+
+
+REMEDY: Final = Remedy(against_refusal=_edits_for_refusal)

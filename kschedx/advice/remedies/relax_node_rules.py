@@ -1,7 +1,10 @@
-"""Change or drop the nodeSelector or the node affinity that keeps the pod from a node.
+"""Proposes to change or drop the nodeSelector or node affinity that keeps a pod from a node.
 
-A rule is dropped on a card only if no node matches it, if the workload's own change has added it,
-or if the cloud has no more such nodes.
+For example, a pod selects `pool=gpu-v1`, and the nodes now have `pool=gpu-v2`. The edits select the
+other value, or remove the selector. A fix that drops a rule is shown by default only if no node
+matches the rule, if the workload's own change has added it, or if the cloud has no more such nodes.
+`drops_met_rule` and `goes_around_pool` are the tests by which `advice/rules.py` holds such a fix
+back.
 """
 
 from __future__ import annotations
@@ -41,45 +44,56 @@ if TYPE_CHECKING:
     from kschedx.advice.trials.goal import Goal
 
 
-def _for_mismatch(cause: NodeAffinityMismatch, on: PodAndRejectingNode) -> Iterator[Edit]:
-    pod = on.pod.pod
+def _edits_for_mismatch(
+    cause: NodeAffinityMismatch, rejected: PodAndRejectingNode
+) -> Iterator[Edit]:
+    """Yield the edits of the pod's selector, and then of its affinity, that admit this node."""
+    pod = rejected.pod.pod
     selector = pod.spec.node_selector
     if has_data_on_node(pod):
         return
 
+    # `cause.failed` has the unmet requirements of both, and `failed.found` is the node's value.
     for failed in cause.failed:
-        if selector.get(failed.key) in failed.values:
-            if _may_mean_value_of_node(failed, on):
+        is_from_selector = selector.get(failed.key) in failed.values
+        if is_from_selector:
+            if _may_mean_value_of_node(failed, rejected):
                 yield SelectOtherValue(failed.key, failed.key, failed.found, is_guess=True)
             yield DropNodeSelector(failed.key, selector[failed.key])
-    if not is_one_per_node(pod):
+    if not is_one_per_node(pod):  # the affinity of a DaemonSet's pod pins it to its node
         for failed in cause.failed:
             if failed.operator == "In" and failed.found and failed.key not in selector:
                 yield WidenNodeAffinity(failed.key, failed.found)
-    yield from _without_node_affinity(pod)
+    yield from _drop_node_affinity(pod)
 
 
-def _may_mean_value_of_node(failed: FailedRequirement, on: PodAndRejectingNode) -> bool:
-    """Return whether the node's value of a selected label is similar, or has replaced it."""
+def _may_mean_value_of_node(failed: FailedRequirement, rejected: PodAndRejectingNode) -> bool:
+    """Return whether the selector may have been meant to select the node's value of the label.
+
+    It may if the two values are similar, or if the node's value has replaced the selected one.
+    """
     if failed.key == HOSTNAME or not failed.found:
         return False
-    pod = on.pod.pod
+    pod = rejected.pod.pod
     selected = pod.spec.node_selector[failed.key]
     if near_names(selected, [failed.found]):
         return True
 
     # A pod that runs there with the same selector proves that the node had the selected value.
     was_renamed = any(
-        other.pod.spec.node_selector.get(failed.key) == selected for other in on.node.pods
+        other.pod.spec.node_selector.get(failed.key) == selected for other in rejected.node.pods
     )
-    nodes = on.cluster.nodes.values()
+    nodes = rejected.cluster.nodes.values()
     return was_renamed and all(node.labels.get(failed.key) != selected for node in nodes)
 
 
-def _for_named_nodes(attempt: Attempt, _: ClusterView) -> Iterator[Edits]:
-    """Yield the edit for an affinity that names its nodes, so that no other one was examined."""
+def _drop_affinity_to_named_nodes(attempt: Attempt, _: ClusterView) -> Iterator[Edits]:
+    """Yield the removal of an affinity that names its nodes, such as by `metadata.name`.
+
+    The scheduler then examines only those nodes, so no other node reports a mismatch.
+    """
     if attempt.narrowed_to is not None:
-        for edit in _without_node_affinity(attempt.pod.pod):
+        for edit in _drop_node_affinity(attempt.pod.pod):
             yield (edit,)
 
 
@@ -89,58 +103,72 @@ def has_data_on_node(pod: Pod) -> bool:
     return keeps_data and bool(pod.spec.node_selector.get(HOSTNAME) or target_node_of(pod))
 
 
-def _without_node_affinity(pod: Pod) -> Iterator[Edit]:
+def _drop_node_affinity(pod: Pod) -> Iterator[Edit]:
     """Yield the edit that removes the required node affinity, unless the pod is tied to a node."""
     required = pod.spec.required_nodes
-    if required is not None and not (is_one_per_node(pod) or has_data_on_node(pod)):
-        terms = required.node_selector_terms
-        keys = tuple(each.key for term in terms for each in term.match_expressions)
-        # Karpenter must not run on its own nodes, or it may remove the one that it runs on.
-        if not (NODE_POOL in keys and KARPENTER.lower() in pod.labels.values()):
-            yield DropNodeAffinity(" or ".join(map(show_node_term, terms)), keys)
+    if required is None or is_one_per_node(pod) or has_data_on_node(pod):
+        return
+    terms = required.node_selector_terms
+    keys = tuple(expression.key for term in terms for expression in term.match_expressions)
+    # Karpenter must not run on its own nodes, or it may remove the one that it runs on.
+    if NODE_POOL in keys and KARPENTER.lower() in pod.labels.values():
+        return
+    yield DropNodeAffinity(" or ".join(map(show_node_term, terms)), keys)
 
 
 def drops_met_rule(candidate: Candidate, problem: ProblemFacts) -> bool:
-    """Return whether it drops a selector or affinity that is not new, and that a node matches."""
-    if (evidence := problem.evidence) is None or candidate.repairs_cause:
+    """Return whether a fix drops a selector or affinity that is not new, and matches a node."""
+    evidence = problem.evidence
+    if evidence is None or candidate.repairs_cause:
         return False
     if evidence.scale_up and evidence.scale_up.obstacle in (Obstacle.NO_MACHINE, Obstacle.QUOTA):
-        return False
+        return False  # the cloud provides no more nodes that match the rule
     dropped = [edit for edit in candidate.edits if isinstance(edit, DROPS_NODE_RULE)]
     if problem.is_new_workload or all(drops_new_rule(edit, problem) for edit in dropped):
         return False
-    return any(map(RequiredNodeAffinity.of(evidence.pod).matches, evidence.cluster.nodes.values()))
+    affinity = RequiredNodeAffinity.of(evidence.pod)
+    return any(affinity.matches(node) for node in evidence.cluster.nodes.values())
 
 
 def goes_around_pool(candidate: Candidate, problem: ProblemFacts) -> bool:
-    """Return whether it sends the pod to other nodes, although its own pool can get one."""
-    bends = any(isinstance(edit, (*DROPS_NODE_RULE, LabelNode)) for edit in candidate.edits)
-    if not bends or candidate.repairs_cause or takes_back(candidate, problem):
+    """Return whether a fix sends the pod to other nodes, although its own node pool can grow.
+
+    The pool can grow if another fix, which raises a limit, solves the problem.
+    """
+    opens_other_nodes = any(
+        isinstance(edit, (*DROPS_NODE_RULE, LabelNode)) for edit in candidate.edits
+    )
+    if not opens_other_nodes or candidate.repairs_cause or takes_back(candidate, problem):
         return False
-    repairs = (each for each in problem.others if each.complete and each.repairs_cause)
-    return any(each.remedy_kind is RemedyKind.RAISE_LIMIT for each in repairs)
+    repairs = (other for other in problem.others if other.complete and other.repairs_cause)
+    return any(repair.remedy_kind is RemedyKind.RAISE_LIMIT for repair in repairs)
 
 
-def _for_renamed_label(goal: Goal) -> Iterator[Proposal]:
-    """Yield the edit that accepts both values of a label which the change gives its nodes anew."""
+def _accept_new_label_value(goal: Goal) -> Iterator[Proposal]:
+    """Yield the edits for a workload whose nodes get another value of a label that it selects.
+
+    The workload then accepts both the old and the new value. The first node that the user's change
+    takes out of the selection shows which labels these are.
+    """
     pod = goal.pod()
-    node_names = {live.node for live in active_pods_of(goal.owner, goal.run.world.initial.store)}
-    was_selected = RequiredNodeAffinity.of(pod).matches
+    used_nodes = {live.node for live in active_pods_of(goal.owner, goal.run.world.initial.store)}
+    is_selected = RequiredNodeAffinity.of(pod).matches
     for name, before in goal.cluster.nodes.items():
         after = goal.run.world.cluster.nodes.get(name)
-        if after is None or (node_names and name not in node_names) or not was_selected(before):
+        if after is None or (used_nodes and name not in used_nodes):
             continue
-        if was_selected(after):
-            continue
-        renamed = [
-            key for key, value in after.labels.items() if before.labels.get(key, value) != value
-        ]
-        yield tuple(AcceptNewPool(key, after.labels[key], keeps_old=True) for key in renamed)
-        return
+        if is_selected(before) and not is_selected(after):
+            changed_keys = [
+                key for key, value in after.labels.items() if before.labels.get(key, value) != value
+            ]
+            yield tuple(
+                AcceptNewPool(key, after.labels[key], keeps_old=True) for key in changed_keys
+            )
+            return
 
 
 REMEDY: Final = Remedy(
-    against_rejection={NodeAffinityMismatch: _for_mismatch},
-    for_unschedulable_pod=_for_named_nodes,
-    against_risk=dict.fromkeys((RiskCode.NO_RESTART, RiskCode.REMOVED), _for_renamed_label),
+    against_rejection={NodeAffinityMismatch: _edits_for_mismatch},
+    for_unschedulable_pod=_drop_affinity_to_named_nodes,
+    against_risk=dict.fromkeys((RiskCode.NO_RESTART, RiskCode.REMOVED), _accept_new_label_value),
 )

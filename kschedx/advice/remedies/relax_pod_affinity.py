@@ -1,7 +1,11 @@
-"""Widen or drop a required pod affinity, or let replicas with an anti-affinity share a node."""
+"""Proposes to loosen the required pod affinity or anti-affinity that keeps a pod Pending.
+
+An affinity can be widened, as from "the same node" to "the same zone", or dropped. An anti-affinity
+between the replicas of one workload can become a preference, or apply only within one revision. The
+functions here only propose edits. A later step simulates them, and offers those that work as fixes.
+"""
 
 from collections.abc import Iterator
-from itertools import islice
 from typing import Final
 
 from kschedx.advice.edits.anti_affinity import PreferAntiAffinity
@@ -22,34 +26,34 @@ from kschedx.replay.engine.causes.neighbours import (
 _WIDER_KEYS: Final = {HOSTNAME: (ZONE,), ZONE: (REGION,), REGION: ()}
 """For each topology key, the keys of larger domains, such as the region for the zone.
 
-A rule for one node is not widened to the region, which would leave nothing of it.
+A rule for one node is not widened to the region, since it would then hardly restrict anything.
 Smaller domains come first. For a key that is not listed, zone and region are used.
 """
 
 
-def _for_missing_neighbour(cause: NoPodToBeNear, on: PodAndRejectingNode) -> Iterator[Edit]:
-    for wider in _WIDER_KEYS.get(cause.topology_key, (ZONE, REGION)):
-        if wider in on.node.labels:
-            yield WidenPodAffinity(cause.topology_key, wider, cause.selector)
+def _widen_or_drop_affinity(cause: NoPodToBeNear, rejected: PodAndRejectingNode) -> Iterator[Edit]:
+    for wider_key in _WIDER_KEYS.get(cause.topology_key, (ZONE, REGION)):
+        if wider_key in rejected.node.labels:
+            yield WidenPodAffinity(cause.topology_key, wider_key, cause.selector)
     yield DropPodAffinity(cause.topology_key, cause.selector, anti=False)
 
 
-def _for_repelling_pod(cause: PodToBeApartFrom, on: PodAndRejectingNode) -> Iterator[Edit]:
+def _drop_anti_affinity(cause: PodToBeApartFrom, _: PodAndRejectingNode) -> Iterator[Edit]:
     yield DropPodAffinity(cause.topology_key, cause.selector, anti=True)
 
 
-def _for_missing_label(cause: AffinityLabelMissing, _: PodAndRejectingNode) -> Iterator[Edit]:
+def _drop_affinity(cause: AffinityLabelMissing, _: PodAndRejectingNode) -> Iterator[Edit]:
     yield DropPodAffinity(cause.topology_key, cause.selector, anti=False)
 
 
-def _for_own_replicas(incident: Incident) -> Iterator[Proposal]:
+def _loosen_anti_affinity_of_replicas(incident: Incident) -> Iterator[Proposal]:
     """Yield the edits for a pod that other pods of its workload keep from a node.
 
     Scheduling one pod does not find them, because the running replicas still repel that pod.
     """
-    item = incident.workload
+    workload = incident.workload
     evidence = incident.evidence
-    if not (isinstance(item, Rollable) and evidence) or evidence.gets_new_node:
+    if not (isinstance(workload, Rollable) and evidence) or evidence.gets_new_node:
         return
     if incident.facts.is_cluster_assumed:
         return  # the real cluster may well have a node for each replica
@@ -57,39 +61,46 @@ def _for_own_replicas(incident: Incident) -> Iterator[Proposal]:
         return
 
     if incident.facts.waits_for_old_pods:
-        yield _apart_within_revision(item)
+        yield _limit_to_own_revision(workload)
     if not incident.has_fix(DropPodAffinity.code):
-        for edits in with_preferred_anti_affinity(item):
+        for edits in with_preferred_anti_affinity(workload):
             yield edits
             if incident.has_fix(PreferAntiAffinity.code):
                 return
 
 
-def _apart_within_revision(item: Rollable) -> Edits:
-    """Return the edits with which a new pod avoids only the other new pods."""
-    affinity = item.template.spec.affinity
-    apart = affinity.pod_anti_affinity if affinity else None
-    label = item.revision_label
-    terms = [term for term in apart.required if label not in term.match_label_keys] if apart else []
+def _limit_to_own_revision(workload: Rollable) -> Edits:
+    """Return the edits with which a new pod avoids only the other pods of its own revision."""
+    affinity = workload.template.spec.affinity
+    anti_affinity = affinity.pod_anti_affinity if affinity else None
+    label = workload.revision_label
+    if not anti_affinity:
+        return ()
+    terms = [term for term in anti_affinity.required if label not in term.match_label_keys]
     edits = (CountOwnRevision(term.topology_key, label, apart=True) for term in terms)
     return tuple(dict.fromkeys(edits))
 
 
-def with_preferred_anti_affinity(item: Rollable) -> Iterator[Edits]:
-    """Yield the edits that let replicas share a node or a zone.
+def with_preferred_anti_affinity(workload: Rollable) -> Iterator[Edits]:
+    """Yield the edits that turn a required anti-affinity between replicas into a preference.
 
-    The old pods keep their rule and repel the new ones, so they may have to stop first.
+    The old pods keep the required rule and repel the new ones, so they may have to stop first. The
+    second set of edits therefore adds a strategy with maxSurge 0.
     """
-    if edits := PreferAntiAffinity.for_all(item.template):
-        yield edits
-        yield from ((*edits, each) for each in islice(strategies_without_surge(item), 1))
+    edits = PreferAntiAffinity.for_all(workload.template)
+    if not edits:
+        return
+    yield edits
+    strategy = next(strategies_without_surge(workload), None)
+    if strategy is not None:
+        yield (*edits, strategy)
 
 
 REMEDY: Final = Remedy(
-    propose=_for_own_replicas,
+    propose=_loosen_anti_affinity_of_replicas,
     against_rejection={
-        NoPodToBeNear: _for_missing_neighbour,
-        PodToBeApartFrom: _for_repelling_pod,
-        AffinityLabelMissing: _for_missing_label,
+        NoPodToBeNear: _widen_or_drop_affinity,
+        PodToBeApartFrom: _drop_anti_affinity,
+        AffinityLabelMissing: _drop_affinity,
     },
 )

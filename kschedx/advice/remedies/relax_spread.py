@@ -1,4 +1,10 @@
-"""Relax a topology spread constraint, or let it count only the pods and nodes that matter."""
+"""Proposes to loosen a topology spread constraint that keeps a pod Pending.
+
+The mildest edits change what the constraint counts: no nodes whose taints the pod does not tolerate
+(`nodeTaintsPolicy`), or only the pods of its own revision (`matchLabelKeys`). The others raise
+`maxSkew`, or make the constraint a preference. A later step simulates the edits, and offers those
+that work as fixes.
+"""
 
 from collections.abc import Iterator
 from typing import ClassVar, Final, Self
@@ -18,7 +24,7 @@ from kschedx.model.cluster.ownership import revision_label_of
 from kschedx.model.cluster.placement import is_hard
 from kschedx.replay.engine.causes.neighbours import SkewTooLarge, SpreadLabelMissing
 
-_ANYWAY: Final = "ScheduleAnyway"
+_SCHEDULE_ANYWAY: Final = "ScheduleAnyway"
 
 
 class RaiseMaxSkew(SpreadEdit, CountEdit):
@@ -37,9 +43,9 @@ class RaiseMaxSkew(SpreadEdit, CountEdit):
         return f"raise maxSkew over {self.topology_key} from {self.before} to {self.after}"
 
     def describe(self, wording: Wording) -> str:
-        several = sum(map(is_hard, wording.pod.spec.topology_spread_constraints)) > 1
-        over = f" for each {topology_word(self.topology_key)}" if several else ""
-        return f"raise maxSkew{over} from {self.before} to {self.after}"
+        has_several_rules = sum(map(is_hard, wording.pod.spec.topology_spread_constraints)) > 1
+        which_rule = f" for each {topology_word(self.topology_key)}" if has_several_rules else ""
+        return f"raise maxSkew{which_rule} from {self.before} to {self.after}"
 
     @property
     def drawback(self) -> str:
@@ -64,54 +70,63 @@ class SpreadIfPossible(SpreadEdit):
 
     @property
     def message(self) -> str:
-        return f"set whenUnsatisfiable: {_ANYWAY} in the spread over {self.topology_key}"
+        return f"set whenUnsatisfiable: {_SCHEDULE_ANYWAY} in the spread over {self.topology_key}"
 
     def describe(self, wording: Wording) -> str:
-        return f"make the spread rule a preference ({_ANYWAY})"
+        return f"make the spread rule a preference ({_SCHEDULE_ANYWAY})"
 
     @property
     def drawback(self) -> str:
         return f"the pods may share one {topology_word(self.topology_key)}, and fail together"
 
     def apply_to_constraint(self, constraint: TopologySpreadConstraint) -> TopologySpreadConstraint:
-        return replace(constraint, when_unsatisfiable=_ANYWAY, min_domains=None)
+        # The API server allows minDomains only with DoNotSchedule.
+        return replace(constraint, when_unsatisfiable=_SCHEDULE_ANYWAY, min_domains=None)
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         constraints = pod.spec.topology_spread_constraints
-        # The API server rejects two constraints with the same key and action.
-        if any((c.topology_key, is_hard(c)) == (self.topology_key, False) for c in constraints):
+        has_preference = any(
+            constraint.topology_key == self.topology_key and not is_hard(constraint)
+            for constraint in constraints
+        )
+        # The API server rejects two constraints with the same topologyKey and whenUnsatisfiable.
+        # So if the pod has the preference already, the required constraint is only removed.
+        if has_preference:
             kept = tuple(constraint for constraint in constraints if not self._concerns(constraint))
             return pod.with_spec(topology_spread_constraints=kept)
         return SpreadEdit.apply_to_pod(self, pod)
 
 
-def _for_skew(cause: SkewTooLarge, on: PodAndRejectingNode) -> Iterator[Edit]:
+def _edits_for_skew(cause: SkewTooLarge, rejected: PodAndRejectingNode) -> Iterator[Edit]:
     yield HonorTaints(cause.topology_key)
-    if label := revision_label_of(on.pod.pod):
+    if label := revision_label_of(rejected.pod.pod):
         yield CountOwnRevision(cause.topology_key, label)
     yield RaiseMaxSkew(cause.topology_key, cause.max_skew, cause.skew)
 
 
-def _for_missing_label(cause: SpreadLabelMissing, _: PodAndRejectingNode) -> Iterator[Edit]:
+def _edits_for_missing_label(cause: SpreadLabelMissing, _: PodAndRejectingNode) -> Iterator[Edit]:
     yield SpreadIfPossible(cause.topology_key)
 
 
-def _for_all_constraints(incident: Incident) -> Iterator[Proposal]:
+def _loosen_all_constraints(incident: Incident) -> Iterator[Proposal]:
     """Yield the edits of all constraints at once, as each may stop another pod of the workload."""
-    item = incident.workload
-    if not (isinstance(item, Rollable) and incident.is_rejected_for(SkewTooLarge)):
+    workload = incident.workload
+    if not (isinstance(workload, Rollable) and incident.is_rejected_for(SkewTooLarge)):
         return
-    spec = item.template.spec
-    label = item.revision_label
-    hard = [rule for rule in spec.topology_spread_constraints if is_hard(rule)]
-    counting_all = [rule for rule in hard if label not in rule.match_label_keys]
-    by_revision = (CountOwnRevision(rule.topology_key, label) for rule in counting_all)
+    spec = workload.template.spec
     if incident.facts.waits_for_old_pods:
-        yield tuple(dict.fromkeys(by_revision))
+        # The pods of the old revision count towards the skew, unless matchLabelKeys excludes them.
+        label = workload.revision_label
+        edits = (
+            CountOwnRevision(rule.topology_key, label)
+            for rule in spec.topology_spread_constraints
+            if is_hard(rule) and label not in rule.match_label_keys
+        )
+        yield tuple(dict.fromkeys(edits))
     yield HonorTaints.for_all(spec)
 
 
 REMEDY: Final = Remedy(
-    propose=_for_all_constraints,
-    against_rejection={SkewTooLarge: _for_skew, SpreadLabelMissing: _for_missing_label},
+    propose=_loosen_all_constraints,
+    against_rejection={SkewTooLarge: _edits_for_skew, SpreadLabelMissing: _edits_for_missing_label},
 )

@@ -1,6 +1,9 @@
-"""Remedy: what a module of this folder offers, and at which points the searches ask it.
+"""The interface between the searches for fixes and the modules that propose them.
 
-A remedy only proposes edits. The caller simulates them, applies the rules, and words the fix.
+A remedy is one kind of fix, such as uncordoning a node or raising a quota. Its module defines a
+`REMEDY` with the functions that the searches call, and is listed in `table.py`. A remedy only
+proposes edits, which are single changes to a pod or the cluster. The caller simulates them, decides
+which to offer, and describes them to the user. `uncordon.py` is a short example.
 """
 
 from __future__ import annotations
@@ -25,38 +28,42 @@ if TYPE_CHECKING:
 
 
 RejectionProposer = Callable[[Any, PodAndRejectingNode], Iterable[Edit]]
+"""A function that takes the cause for which a node rejects a pod, and yields edits against it."""
 
 
 LACKS_PODS: Final = (RiskCode.STUCK, RiskCode.REFUSED, RiskCode.LOSS, RiskCode.NO_RESTART)
 """The risks that can come from a pod which is not created, gets no node, or does not start."""
 
 
-def _nothing(*_: object) -> tuple[()]:
+def _propose_nothing(*_: object) -> tuple[()]:
     return ()
 
 
 class Remedy(Record, kw_only=True):
-    """The functions with which one remedy proposes its edits. It sets only those that it needs."""
+    """The functions with which one remedy proposes edits. Those that it omits propose nothing."""
 
-    propose: Callable[[Incident], Iterable[Proposal]] = _nothing
+    propose: Callable[[Incident], Iterable[Proposal]] = _propose_nothing
     """Yields whole fixes for a workload whose pods do not run, now or after a change.
 
-    They are simulated in order. Of those that consist of the same kinds of edits, the first that
+    The fixes are simulated in order. Among those with the same kinds of edits, only the first that
     works is kept, so the mildest should come first.
     """
-    revise: Callable[[Incident], Iterable[Proposal]] = _nothing
-    """Like `propose`, but asked after all other remedies, so that it can replace their fixes."""
+    revise: Callable[[Incident], Iterable[Proposal]] = _propose_nothing
+    """Yields fixes as `propose` does, but is called after all remedies, to replace their fixes."""
     against_rejection: ByClass[RejectionProposer] = field(default_factory=dict)
-    """For each cause for which a node rejects a pod, yields the edits that remove it there.
+    """By the class of a cause for which a node rejects a pod, a function that yields edits.
 
-    A node may have several causes, so `node_search` combines the edits of all remedies.
+    Each edit removes that cause on that node. A node may have several causes, so `node_search`
+    combines the edits of all remedies.
     """
-    for_unschedulable_pod: Callable[[Attempt, ClusterView], Iterable[Edits]] = _nothing
+    for_unschedulable_pod: Callable[[Attempt, ClusterView], Iterable[Edits]] = _propose_nothing
     """Yields edits for a pod that fits no node, if they concern no node in particular.
 
     `node_search` first tests them by scheduling that one pod, which is cheaper than a simulation.
     """
-    against_refusal: Callable[[CreationRefusal, Workload, Admission], Iterable[Edit]] = _nothing
+    against_refusal: Callable[[CreationRefusal, Workload, Admission], Iterable[Edit]] = (
+        _propose_nothing
+    )
     """Yields the edits that end one reason for which the API server refuses a workload's pods.
 
     Another refusal may follow, so `refusal_search` chains the edits of all remedies.
@@ -64,4 +71,4 @@ class Remedy(Record, kw_only=True):
     against_risk: Mapping[RiskCode, Callable[[Goal], Iterable[Proposal]]] = field(
         default_factory=dict
     )
-    """For each risk that only a change can have, such as an outage, yields whole fixes."""
+    """By the risk of a user's change, such as an outage, a function that yields whole fixes."""

@@ -1,4 +1,8 @@
-"""Remove a taint from a node. `harm.py` forbids that if the taint reserves the node."""
+"""Proposes to remove the taint for which a node rejects a Pending pod.
+
+Taints that only mirror the node's state, such as not-ready, are left alone. If the taint reserves
+the node for other pods, `advice/harm.py` later marks the fix as harmful.
+"""
 
 from collections.abc import Iterator
 from typing import Final
@@ -11,9 +15,9 @@ from kschedx.diagnosis.explain.rejections.closest_nodes import PodAndRejectingNo
 from kschedx.replay.engine.causes.placement import UntoleratedTaint
 
 
-def _for_taint(cause: UntoleratedTaint, on: PodAndRejectingNode) -> Iterator[Edit]:
+def _remove_taint(cause: UntoleratedTaint, rejected: PodAndRejectingNode) -> Iterator[Edit]:
     if taint := lasting_taint_of(cause):
-        yield RemoveTaint(on.node.name, taint)
+        yield RemoveTaint(rejected.node.name, taint)
 
 
-REMEDY: Final = Remedy(against_rejection={UntoleratedTaint: _for_taint})
+REMEDY: Final = Remedy(against_rejection={UntoleratedTaint: _remove_taint})

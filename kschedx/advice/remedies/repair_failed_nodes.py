@@ -1,8 +1,15 @@
-"""Proposes what brings back the pods that a failed node holds, and gives advice if nothing does."""
+"""The fixes for pods that do not come back after a simulated failure of nodes or of a zone.
+
+A pod on a dead node can block its replacement, because it keeps its StatefulSet name or its volume.
+The taint `node.kubernetes.io/out-of-service` releases both, and that fix is simulated. If the data
+is out of reach, no edit helps, and `advice_for_failure` suggests a change of the architecture
+instead.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import chain
 from typing import ClassVar, Final
 
 from kschedx.advice.candidate import Candidate
@@ -26,18 +33,23 @@ from kschedx.model.cluster.claims import (
 )
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.printed_commands import kubectl
+from kschedx.replay.simulate.effect import Effect
 from kschedx.replay.simulate.effect_reader import active_pods_of, budgets_left_broken
 from kschedx.replay.simulate.stopped_actors import runs_etcd
 from kschedx.replay.simulate.world import World
 
 
 def for_held_pods(goal: Goal) -> Iterator[Trial]:
-    """Yield the taint out-of-service for pods that are never evicted or never removed."""
+    """Yield a trial of the same failure, in which the failed nodes get the out-of-service taint.
+
+    That helps if their pods are never evicted, or stay Terminating and block their replacements.
+    """
     run = goal.run
     if not isinstance(run, SimulatedFailure):
         return
     world = run.world
     failure = run.scenario
+    # `never_tainted` has the failed nodes that get no NoExecute taint, so that their pods stay.
     if world.never_tainted or goal.owner in map(world.store.workload_of, run.held_pods):
         repaired = replace(failure, step=replace(failure.step, out_of_service=True))
         yield Trial((RepairFailedNodes(),), scenario=repaired)
@@ -49,39 +61,48 @@ def has_volume_in_lost_zone(goal: Goal) -> bool:
 
 
 def advice_for_failure(risk: Risk, world: World) -> Iterator[Candidate]:
-    """Yield the change of the architecture that a loss calls for. It cannot be simulated."""
-    effect = risk.effect
-    if risk.code is RiskCode.LOSS and effect and not world.failed_nodes:
-        yield from _for_volume_on_cordoned_node(effect.owner, world)
+    """Yield the advice for a volume that is out of reach, or a control plane that has stopped.
+
+    `world` is the end state of the simulation. The advice itself cannot be simulated.
+    """
+    loss = risk.effect if risk.code is RiskCode.LOSS else None
+    if loss and not world.failed_nodes:
+        yield from _advice_for_volume_on_cordoned_node(loss.owner, world)
+
+    action = ""
     if world.stopped_because:
-        has_roles = any(runs_etcd(each.node) for each in world.cluster.nodes.values())
-        members = "nodes of etcd and of the control plane" if has_roles else "control-plane nodes"
-        action = f"Run three {members}, each in another zone"
-    elif not (
-        risk.code is RiskCode.LOSS
-        and effect
-        and world.failed_nodes
-        and unreachable_volume(world, effect.owner)
-    ):
-        return
-    elif effect.before == 1:
-        action = f"Keep the data of {effect.owner} on storage that is replicated elsewhere"
-    elif 2 * effect.after.min <= effect.before:
-        action = (
-            f"Move a pod of {effect.owner} to another "
-            f"{'zone' if world.lost_zones else 'node'}, with a new volume"
+        has_etcd_nodes = any(runs_etcd(view.node) for view in world.cluster.nodes.values())
+        members = (
+            "nodes of etcd and of the control plane" if has_etcd_nodes else "control-plane nodes"
         )
-    else:
-        action = f"Let the budget of {effect.owner} allow for that loss, if the app does"
-        if not budgets_left_broken(world, effect.owner):
-            return
-    yield Candidate.of_manual_step(ManualStep(action))
+        action = f"Run three {members}, each in another zone"
+    elif loss and world.failed_nodes and unreachable_volume(world, loss.owner):
+        action = _action_for_lost_volume(loss, world)
+    if action:
+        yield Candidate.of_manual_step(ManualStep(action))
 
 
-def _for_volume_on_cordoned_node(owner: Owner, world: World) -> Iterator[Candidate]:
-    """Yield the two ways out if only cordoned nodes reach a volume: wait for them, or copy it."""
+def _action_for_lost_volume(loss: Effect, world: World) -> str:
+    """Return how a workload can survive the loss of a volume's nodes; empty if it does already."""
+    if loss.before == 1:  # the workload had a single Ready pod
+        return f"Keep the data of {loss.owner} on storage that is replicated elsewhere"
+    loses_majority = 2 * loss.after.min <= loss.before
+    if loses_majority:
+        domain = "zone" if world.lost_zones else "node"
+        return f"Move a pod of {loss.owner} to another {domain}, with a new volume"
+    if budgets_left_broken(world, loss.owner):
+        return f"Let the budget of {loss.owner} allow for that loss, if the app does"
+    return ""
+
+
+def _advice_for_volume_on_cordoned_node(owner: Owner, world: World) -> Iterator[Candidate]:
+    """Yield the two ways out if only cordoned nodes reach a volume: wait for them, or copy it.
+
+    Only the workload's first such volume is considered.
+    """
     pods = active_pods_of(owner, world.initial.store)
-    for claim, volume in (e for live in pods for e in bound_volumes(live.pod, world.snapshot)):
+    volumes = chain.from_iterable(bound_volumes(live.pod, world.snapshot) for live in pods)
+    for claim, volume in volumes:
         terms = volume_node_affinity(volume)
         all_nodes = world.snapshot.all(Node).values()
         nodes = [
@@ -100,10 +121,14 @@ def _for_volume_on_cordoned_node(owner: Owner, world: World) -> Iterator[Candida
         fix = Candidate.of_manual_step(wait)
         until = waiting_step("make the change", "until the work on the node is done")
         yield replace(fix, steps=(until, *fix.steps))
-        action = f"First copy the data of claim {claim} to a volume that other nodes can reach"
-        harm = Row(Label.HARM, "the app must stop while you copy, and then use the new claim")
-        step = ManualStep(action, (harm,), result="its pod can move", remedy=RemedyKind.MOVE_POD)
-        yield Candidate.of_manual_step(step)
+
+        copy = ManualStep(
+            f"First copy the data of claim {claim} to a volume that other nodes can reach",
+            (Row(Label.HARM, "the app must stop while you copy, and then use the new claim"),),
+            result="its pod can move",
+            remedy=RemedyKind.MOVE_POD,
+        )
+        yield Candidate.of_manual_step(copy)
         return
 
 

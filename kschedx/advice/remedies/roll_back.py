@@ -1,7 +1,8 @@
-"""Roll a workload back to its previous revision.
+"""Proposes to roll a workload back to its previous revision, as `kubectl rollout undo` does.
 
-That is offered only if the last revision is to blame. It is not if any revision would get stuck, as
-with a full quota or a surge without room.
+A rollback is offered only if the last revision is to blame. It is not offered if a rollout of any
+revision would get stuck, as with a full quota or no room for a surge pod. The last two functions
+are the tests by which `advice/rules.py` drops a rollback in those cases.
 """
 
 from collections.abc import Iterator
@@ -25,50 +26,60 @@ from kschedx.model.cluster.revisions import is_first_of_revision
 
 
 def _propose(incident: Incident) -> Iterator[Proposal]:
-    found = incident.investigation
-    if found is None or incident.is_foreseen or incident.outcomes is None:
+    """Yield a rollback if a new revision's first pod gets no node, or the diagnosis suggests it."""
+    investigation = incident.investigation
+    if investigation is None or incident.is_foreseen or incident.outcomes is None:
         return
-    evidence = found.evidence
-    item = rollable_owner(evidence.pod, evidence.snapshot)
-    undo = UndoRollout.of(item, evidence.snapshot) if item is not None else None
-    if item is None or undo is None:
+    evidence = investigation.evidence
+    workload = rollable_owner(evidence.pod, evidence.snapshot)
+    if workload is None:
+        return
+    undo = UndoRollout.of(workload, evidence.snapshot)
+    if undo is None:
         return
 
     lacks_node = evidence.situation in LACKS_A_NODE
-    is_new = lacks_node and is_first_of_revision(
-        evidence.pod, item, evidence.cluster, RETRY_SECONDS
+    stops_new_revision = lacks_node and is_first_of_revision(
+        evidence.pod, workload, evidence.cluster, RETRY_SECONDS
     )
-    is_blamed = any(step.edits == (undo,) for step in proposals_for(found).manual_steps)
-    if is_new or is_blamed:
-        yield from filter(None, [rollback_fix(undo, evidence.pod, item, incident.outcomes)])
+    is_suggested = any(step.edits == (undo,) for step in proposals_for(investigation).manual_steps)
+    if not (stops_new_revision or is_suggested):
+        return
+    if fix := rollback_fix(undo, evidence.pod, workload, incident.outcomes):
+        yield fix
 
 
 def rollback_fix(
-    undo: UndoRollout, pod: Pod, item: Rollable, outcomes: Outcomes
+    undo: UndoRollout, pod: Pod, workload: Rollable, outcomes: Outcomes
 ) -> Candidate | None:
-    """Return the rollback as a fix, if it completes. A pod that nothing replaces is deleted."""
-    if undo.template == item.template or not undo.template.spec.containers:
+    """Simulate the rollback, and return it as a fix; None if it leaves pods Pending.
+
+    The fix also deletes `pod` if its controller would not replace it. A rollback whose pods get
+    nodes but do not start is returned too.
+    """
+    if undo.template == workload.template or not undo.template.spec.containers:
         return None  # the revisions differ only in fields that are not simulated
-    is_left = not item.replaces_waiting_pods and pod.key in outcomes.cluster.snapshot.all(Pod)
-    edits: Edits = (undo, RecreatePods((pod.key,))) if is_left else (undo,)
-    fix = Candidate(edits)
-    fix = outcomes.tested(fix, pod)
+    edits: Edits = (undo,)
+    if not workload.replaces_waiting_pods and pod.key in outcomes.cluster.snapshot.all(Pod):
+        edits = (undo, RecreatePods((pod.key,)))
+    fix = outcomes.tested(Candidate(edits), pod)
     if fix.fails_to_start:
-        return fix  # a rollback is the first thing that people try, so they learn that it fails
+        return fix  # a rollback is the first thing that people try, so tell them that it fails
     return fix if fix.outcome and fix.complete and not fix.outcome.left_pending else None
 
 
 def _rolls_back(candidate: Candidate) -> bool:
+    # The exact type leaves out UndoOtherRollout, which rolls back another workload.
     return any(type(edit) is UndoRollout for edit in candidate.all_edits)
 
 
 def rolls_back_innocent(candidate: Candidate, problem: ProblemFacts) -> bool:
-    """Return whether it rolls back although another object is to blame."""
+    """Return whether a fix rolls the workload back, although another object is to blame."""
     return problem.culprit is not None and not problem.culprit.is_own and _rolls_back(candidate)
 
 
 def rolls_back_in_vain(candidate: Candidate, problem: ProblemFacts) -> bool:
-    """Return whether it rolls back, and a restart of that revision gets stuck too."""
+    """Return whether a fix rolls back, and the next rollout of that revision gets stuck too."""
     is_stuck_again = candidate.outcome is not None and candidate.outcome.next_rollout is not None
     return problem.waits_for_old_pods and is_stuck_again and _rolls_back(candidate)
 

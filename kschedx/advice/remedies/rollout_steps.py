@@ -1,4 +1,10 @@
-"""The advice for a rollout that the search does not find: manual steps, and the rollback."""
+"""The advice for a simulated rollout that the search for edits cannot give.
+
+Some rollouts need a person: to repair a dead node, to find out why an old pod is not Ready, or to
+delete pods under the strategy OnDelete. This module returns those manual steps, and the rollback of
+a rollout that is under way. `StuckRollout.worst` is the simulation with the least favourable order
+of events.
+"""
 
 from collections.abc import Iterator, Sequence
 
@@ -22,28 +28,36 @@ from kschedx.replay.simulate.change import waits_for_deletion
 from kschedx.replay.simulate.live_pod import LivePod
 
 
-def advice_for_rollout(stuck: StuckRollout, found: Sequence[Candidate]) -> Iterator[Candidate]:
-    """Yield the steps for a stuck rollout, beside the fixes that the search has `found`."""
-    if not found:
+def advice_for_rollout(stuck: StuckRollout, fixes: Sequence[Candidate]) -> Iterator[Candidate]:
+    """Yield the manual steps for a stuck rollout. `fixes` are those that the search has found."""
+    if not fixes:
         yield from map(Candidate.of_manual_step, _steps_for_stuck_pod(stuck))
-    if (live := stuck.worst.stuck_pod) and (lack := stuck.worst.world.cannot_start.get(live.uid)):
-        yield from map(Candidate.of_manual_step, use_existing_keys(lack.keys))
+    stuck_pod = stuck.worst.stuck_pod
+    obstacle = stuck.worst.world.cannot_start.get(stuck_pod.uid) if stuck_pod else None
+    if obstacle:
+        yield from map(Candidate.of_manual_step, use_existing_keys(obstacle.keys))
 
 
 def rollback_of(stuck: StuckRollout) -> Iterator[Candidate]:
-    """Yield the rollback of a rollout that is under way, as `why` offers it."""
+    """Yield the rollback of a rollout that is under way, as `kschedx why` would offer it."""
     rollout = stuck.worst.rollout
     live = stuck.worst.stuck_pod
     undo = UndoRollout.of(stuck.item, rollout.snapshot)
+    # The stuck pod may exist only in the simulation, and then no command can name it.
     pod = live.pod if live is not None and live.key in rollout.snapshot.all(Pod) else stuck.pod
-    if fix := undo and rollback_fix(
-        undo, pod, stuck.item, Outcomes(rollout.control_plane, stuck.cluster)
-    ):
+    if not undo:
+        return
+    outcomes = Outcomes(rollout.control_plane, stuck.cluster)
+    if fix := rollback_fix(undo, pod, stuck.item, outcomes):
         yield price_for_own_pod(fix, wording_for(pod, stuck.cluster))
 
 
 def steps_to_go_on(rollout: StuckRollout) -> Iterator[Candidate]:
-    """Yield what a person must do for a rollout that is not stuck."""
+    """Yield what a person must do for a rollout that is not stuck, but does not go on by itself.
+
+    Its controller either waits for something outside the simulation, or for the old pods to be
+    deleted.
+    """
     if (wait := rollout.worst.lasting_wait) is not None:
         yield Candidate.of_manual_step(
             ManualStep(
@@ -64,37 +78,45 @@ def _failing_pods(stuck: StuckRollout) -> list[LivePod]:
 def _deletion_steps(rollout: StuckRollout) -> Iterator[ManualStep]:
     """Yield how to carry out the rollout of a workload with the strategy OnDelete."""
     run = rollout.worst
-    deleted = (e.pod for e in run.events if e.code == "deleted" and e.workload == run.owner)
-    first = next((live.key for live in deleted if run.world.initial.has(live)), "")
-    if first and waits_for_deletion(run.item, run.world.initial.store.workloads.get(run.owner)):
+    deleted_pods = (
+        event.pod for event in run.events if event.code == "deleted" and event.workload == run.owner
+    )
+    first_key = next((live.key for live in deleted_pods if run.world.initial.has(live)), "")
+    if first_key and waits_for_deletion(run.item, run.world.initial.store.workloads.get(run.owner)):
         step = ManualStep(
             "Delete the old pods one at a time, each once the last new one is Ready",
             result="the rollout completes",
             remedy=RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM,
         )
-        yield step.after("until you have applied the change", delete_command([first]))
+        yield step.after("until you have applied the change", delete_command([first_key]))
 
 
 def _steps_for_stuck_pod(stuck: StuckRollout) -> Iterator[ManualStep]:
     """Yield advice for a rollout that no simulated change lets continue."""
-    if dead := stuck.worst.on_dead_nodes:
-        them = inflect(
-            len(dead), "it from the cluster if it is", "them from the cluster if they are"
+    if dead_nodes := stuck.worst.on_dead_nodes:
+        yield _step_for_dead_nodes(stuck, dead_nodes)
+    elif failing_pods := _failing_pods(stuck):
+        action = f"Find out why {failing_pods[0].pod.name} is not Ready"
+        yield reading_step(action, kschedx("why", failing_pods[0].key))
+
+
+def _step_for_dead_nodes(stuck: StuckRollout, nodes: Sequence[str]) -> ManualStep:
+    """Return the step for a rollout that waits for pods on nodes whose kubelets do not respond."""
+    notes: tuple[Row, ...] = ()
+    if stuck.item.one_per_node and stuck.item.has_simple_rollout:
+        # The pods on dead nodes count as unavailable in a DaemonSet's rolling update.
+        notes = (
+            Row(Label.NOTE, "until then, a higher maxUnavailable lets it reach the other nodes"),
         )
-        action = f"Repair {join_few_names(dead)}, or delete {them} gone for good"
-        note = Row(Label.NOTE, "until then, a higher maxUnavailable lets it reach the other nodes")
-        skips = stuck.item.one_per_node and stuck.item.has_simple_rollout
-        step = ManualStep(
-            action,
-            (note,) if skips else (),
-            result="the rollout goes on",
-            remedy=RemedyKind.OPEN_NODE,
-        )
-        until = (
-            f"until you know that {inflect(len(dead), 'its machine is', 'their machines are')} gone"
-        )
-        step = step.after(until, kubectl("delete", "node", *dead))
-        yield step.with_check(checks.node_state(dead[0], "since when it does not report"))
-    elif failing := _failing_pods(stuck):
-        action = f"Find out why {failing[0].pod.name} is not Ready"
-        yield reading_step(action, kschedx("why", failing[0].key))
+    them = inflect(len(nodes), "it", "them")
+    they_are = inflect(len(nodes), "it is", "they are")
+    step = ManualStep(
+        f"Repair {join_few_names(nodes)}, "
+        f"or delete {them} from the cluster if {they_are} gone for good",
+        notes,
+        result="the rollout goes on",
+        remedy=RemedyKind.OPEN_NODE,
+    )
+    machines_are = inflect(len(nodes), "its machine is", "their machines are")
+    step = step.after(f"until you know that {machines_are} gone", kubectl("delete", "node", *nodes))
+    return step.with_check(checks.node_state(nodes[0], "since when it does not report"))

@@ -1,10 +1,12 @@
-"""Scale down other workloads, so that the pod of a stuck rollout finds room.
+"""Proposes to scale down other workloads, so that the pod of a stuck rollout finds room.
 
-These are not to blame, so it is on a card only if every other fix does harm too.
+For example, the surge pod of `web` would fit if `batch` had one replica less. The other workloads
+are not to blame, so such a fix is shown by default only if every other fix does harm too.
+`stops_other` is the test by which `advice/rules.py` holds it back.
 """
 
 from collections.abc import Iterator, Sequence
-from itertools import combinations, product
+from itertools import combinations
 from typing import Final
 
 from kschedx.advice.candidate import Candidate
@@ -27,6 +29,7 @@ from kschedx.replay.simulate.controllers.kinds import controller_of
 from kschedx.replay.simulate.world import World
 
 _MAX_PODS_SCALED_DOWN: Final = 3
+"""The most pods that one fix removes."""
 
 
 _MAX_SCALE_DOWN_REPLAYS: Final = 5
@@ -37,16 +40,18 @@ Those that remove fewer and smaller pods are tried first.
 
 
 def _is_worth_trying(incident: Incident) -> bool:
+    """Return whether a scale-down of other workloads could end up in the answer."""
     if not incident.is_rollout_stuck or Ability.FILTER_NODE not in incident.scheduler.abilities:
         return False
-    # The details have it too, except in a large cluster, which always has a stranger to shrink.
+    # --details lists the fix even if better ones exist. A large cluster, in which answers name
+    # pools, is the exception: there, some unrelated workload could always be shrunk.
     if (
         incident.wants_details
         and not TargetPools(incident.pod, incident.cluster).prefers_pool_names
     ):
         return True
-    harmless = (fix for fix in incident.fixes if not (fix.harm or any(fix.losses())))
-    return not any(fix.reaches_goal for fix in harmless)
+    harmless_fixes = (fix for fix in incident.fixes if not (fix.harm or any(fix.losses())))
+    return not any(fix.reaches_goal for fix in harmless_fixes)
 
 
 def _propose(incident: Incident) -> Iterator[Proposal]:
@@ -54,86 +59,107 @@ def _propose(incident: Incident) -> Iterator[Proposal]:
     evidence = incident.evidence
     if evidence is None or incident.outcomes is None or not _is_worth_trying(incident):
         return
-    rules = incident.scheduler.rules_if_tried(evidence.attempt.pod, evidence.cluster)
-    if rules is None:
+    filters = incident.scheduler.rules_if_tried(evidence.attempt.pod, evidence.cluster)
+    if filters is None:
         return
+    # A simulated world also has the pods of missing nodes, which a scale-down deletes too.
     world = World(incident.outcomes.control_plane, incident.cluster.snapshot, Timing())
-    # The cluster's own views lack the pods of missing nodes, which a scale-down deletes too.
     pods = world.store.pods
-
-    def size(edits: Sequence[ScaleDown]) -> tuple[object, ...]:
-        deleted = [key for edit in edits for key in edit.pods]
-        amounts = (
-            sum(pods[key].view.requests.get(name, 0) for key in deleted) for name in (CPU, MEMORY)
-        )
-        return len(deleted), *amounts, deleted
 
     def frees_enough(edits: Sequence[ScaleDown]) -> bool:
         deleted = {key for edit in edits for key in edit.pods}
-        nodes = {pods[key].node for key in deleted}
-        return any(
-            rules.fits(node, removed=there)
-            for name in nodes
-            if (node := evidence.cluster.nodes.get(name)) is not None
-            and (there := tuple(view for view in node.pods if view.key in deleted))
-        )
+        for node_name in {pods[key].node for key in deleted}:
+            node = evidence.cluster.nodes.get(node_name)
+            if node is None:
+                continue
+            removed = tuple(view for view in node.pods if view.key in deleted)
+            if removed and filters.fits(node, removed=removed):
+                return True
+        return False
 
-    smaller = list(_possible_scale_downs(world, incident.workload))
-    sets: list[tuple[ScaleDown, ...]] = [(edit,) for edit in smaller]
-    by_node: dict[str, list[ScaleDown]] = {}
-    for edit in smaller:
-        if len(edit.pods) == 1:
-            by_node.setdefault(pods[edit.pods[0]].node, []).append(edit)
-    for count, beside in product(range(2, _MAX_PODS_SCALED_DOWN + 1), by_node.values()):
-        by_size = sorted(beside, key=lambda edit: size([edit]))
-        sets += combinations(by_size[-2 * _MAX_PODS_SCALED_DOWN :], count)
-    for edits in sorted(filter(frees_enough, sets), key=size)[:_MAX_SCALE_DOWN_REPLAYS]:
+    scale_downs = list(_possible_scale_downs(world, incident.workload))
+    edit_sets: list[tuple[ScaleDown, ...]] = [(edit,) for edit in scale_downs]
+    edit_sets += _combinations_on_one_node(scale_downs, world)
+    sufficient = sorted(filter(frees_enough, edit_sets), key=lambda edits: _size(edits, world))
+    for edits in sufficient[:_MAX_SCALE_DOWN_REPLAYS]:
         if not incident.has_fix(ScaleDown.code):
             yield edits
 
 
+def _size(edits: Sequence[ScaleDown], world: World) -> tuple[int, int, int, list[str]]:
+    """Return a sort key: the number of deleted pods, their cpu, their memory, and their keys."""
+    deleted = [key for edit in edits for key in edit.pods]
+    requests = [world.store.pods[key].view.requests for key in deleted]
+    cpu = sum(request.get(CPU, 0) for request in requests)
+    memory = sum(request.get(MEMORY, 0) for request in requests)
+    return len(deleted), cpu, memory, deleted
+
+
+def _combinations_on_one_node(
+    scale_downs: Sequence[ScaleDown], world: World
+) -> Iterator[tuple[ScaleDown, ...]]:
+    """Yield sets of scale-downs that each remove one pod, all from the same node."""
+    edits_by_node: dict[str, list[ScaleDown]] = {}
+    for edit in scale_downs:
+        if len(edit.pods) == 1:
+            node_name = world.store.pods[edit.pods[0]].node
+            edits_by_node.setdefault(node_name, []).append(edit)
+    for count in range(2, _MAX_PODS_SCALED_DOWN + 1):
+        for edits in edits_by_node.values():
+            # Only a node's largest pods are combined, which keeps the number of sets small.
+            by_size = sorted(edits, key=lambda edit: _size([edit], world))
+            yield from combinations(by_size[-2 * _MAX_PODS_SCALED_DOWN :], count)
+
+
 def _possible_scale_downs(world: World, waiting: Workload | None) -> Iterator[ScaleDown]:
-    """Yield possible scale-downs of other workloads, each by one pod or a few.
+    """Yield possible scale-downs of the workloads other than `waiting`, by one pod or a few.
 
     The controller of the scaled workload decides which pods are removed.
     """
     store = world.store
-    own = store.with_replica_sets(Owner.of(waiting)) if waiting else ()
+    own_controllers = store.with_replica_sets(Owner.of(waiting)) if waiting else ()
     # An operator's pods are mostly a database's, which loses data or its quorum with them.
-    operated = {
-        member
-        for owner, item in store.workloads.items()
-        if item.members
-        for member in store.with_replica_sets(owner)
-    }
-    for owner, item in sorted(store.workloads.items()):
-        if owner in own or owner in operated:
+    run_by_operators: set[Owner] = set()
+    for owner, workload in store.workloads.items():
+        if workload.members:
+            run_by_operators.update(store.with_replica_sets(owner))
+
+    for owner, workload in sorted(store.workloads.items()):
+        if owner in own_controllers or owner in run_by_operators:
             continue
-        active = [live for live in world.store.pods_of(owner) if live.active]
-        if not active or len(active) != item.replicas:
+        active = [live for live in store.pods_of(owner) if live.active]
+        if not active or len(active) != workload.replicas:
             continue
-        fewer = min(_MAX_PODS_SCALED_DOWN, len(active))
-        order = controller_of(world, owner).pods_to_delete(active, fewer)
+        most_deleted = min(_MAX_PODS_SCALED_DOWN, len(active))
+        order = controller_of(world, owner).pods_to_delete(active, most_deleted)
         for count in range(1, len(order) + 1):
-            pods = tuple(live.key for live in order[:count])
-            top = template_owner(order[0].pod, world.initial.snapshot)
-            assert top is not None
-            place = top.kind, f"{top.namespace}/{top.name}"
-            yield ScaleDown(*place, top.replicas - count, pods)
+            deleted = tuple(live.key for live in order[:count])
+            # The user scales the Deployment, and not its ReplicaSet.
+            target = template_owner(order[0].pod, world.initial.snapshot)
+            assert target is not None
+            key = f"{target.namespace}/{target.name}"
+            yield ScaleDown(target.kind, key, target.replicas - count, deleted)
 
 
 def stops_other(candidate: Candidate, problem: ProblemFacts) -> bool:
-    """Return whether it shrinks a critical workload or one without a gain, or to no pod."""
-    if problem.cluster and isinstance(idle := candidate.edits[0], LowerOtherRequest):
-        # Its use shows the room, so it need not be a culprit.
-        return idle.pod_in(problem.cluster.snapshot).priority > MAX_USER_PRIORITY
-    counts = [edit.replicas for edit in candidate.edits if isinstance(edit, ScaleDown)]
-    if not (counts or any(isinstance(e, DeleteBarePod | HoldPods) for e in candidate.edits)):
+    """Return whether a fix takes too much from another workload to be shown by default.
+
+    It does if that workload has a system priority, is scaled to zero, or is scaled down although it
+    did not take the room by being new or having grown.
+    """
+    first_edit = candidate.edits[0]
+    if problem.cluster and isinstance(first_edit, LowerOtherRequest):
+        # The measured use shows that the workload can spare the room, so it need not be to blame.
+        return first_edit.pod_in(problem.cluster.snapshot).priority > MAX_USER_PRIORITY
+    new_replicas = [edit.replicas for edit in candidate.edits if isinstance(edit, ScaleDown)]
+    stops_pods = any(isinstance(edit, DeleteBarePod | HoldPods) for edit in candidate.edits)
+    if not (new_replicas or stops_pods):
         return False
-    culprits = taken_back(candidate, problem)
-    if any(pod.priority > MAX_USER_PRIORITY for each in culprits for pod in each.pods):
+    undone_changes = taken_back(candidate, problem)
+    if any(pod.priority > MAX_USER_PRIORITY for change in undone_changes for pod in change.pods):
         return True
-    return 0 in counts or len(counts) > sum(each.replicas is not None for each in culprits)
+    grown_workloads = sum(change.replicas is not None for change in undone_changes)
+    return 0 in new_replicas or len(new_replicas) > grown_workloads
 
 
 REMEDY: Final = Remedy(propose=_propose)

@@ -1,4 +1,9 @@
-"""Set the requests or limits that a LimitRange or a quota demands of the pod's containers."""
+"""Proposes to set the requests or limits that a LimitRange or a ResourceQuota demands.
+
+For example, a quota on `limits.memory` refuses every pod without a memory limit, and a LimitRange
+refuses a request below its minimum. The edits give the container amounts that the API server
+accepts. Lower requests are left to `lower_request.py`.
+"""
 
 from collections.abc import Iterator
 from typing import Final
@@ -17,24 +22,30 @@ from kschedx.model.cluster.quotas import QuotaRefusal
 from kschedx.model.snapshot.admission.admit import Admission
 
 
-def _for_refusal(refusal: CreationRefusal, item: Workload, admission: Admission) -> Iterator[Edit]:
+def _edits_for_refusal(
+    refusal: CreationRefusal, workload: Workload, admission: Admission
+) -> Iterator[Edit]:
     if isinstance(refusal, ResourceRefusal):
-        yield from _accepted_amounts(refusal, next_pod_of(item, admission))
+        yield from _set_accepted_amounts(refusal, next_pod_of(workload, admission))
     elif isinstance(refusal, QuotaRefusal) and not refusal.need:
-        yield from filter(None, [amounts_for_quota(refusal, item, admission)])
+        # A `need` of 0 means that the pod omits a request or limit which the quota counts.
+        edit = amounts_for_quota(refusal, workload, admission)
+        if edit:
+            yield edit
 
 
 def refused_container(refusal: ResourceRefusal, pod: Pod) -> Container | None:
     """Return the container whose resources are refused; None if the template cannot mend that."""
     if refusal.code == "resources-invalid" and refusal.injected and refusal.name:
-        return None
+        return None  # an injected container clashes with a LimitRange's default limit
     containers = list(containers_of(pod.spec)) or [Container()]
     if len(containers) > 1 and not refusal.container:  # the limit is for the sum of the pod
         return None
     return next((each for each in containers if each.name == refusal.container), containers[0])
 
 
-def _accepted_amounts(refusal: ResourceRefusal, pod: Pod) -> Iterator[Edit]:
+def _set_accepted_amounts(refusal: ResourceRefusal, pod: Pod) -> Iterator[Edit]:
+    """Yield an edit for each request or limit that would, by itself, end the refusal."""
     container = refused_container(refusal, pod)
     if container is None:
         return
@@ -42,8 +53,8 @@ def _accepted_amounts(refusal: ResourceRefusal, pod: Pod) -> Iterator[Edit]:
     request = scheduler_amount(resource, container.resources.requests.get(resource, 0))
     for side, quantity in refusal.accepted.items():
         is_lower_request = side == "requests" and scheduler_amount(resource, quantity) < request
-        if not is_lower_request:  # `lower_request.py` has that, with its conditions
+        if not is_lower_request:  # `lower_request.py` proposes those, with its safeguards
             yield SetResources(side, resource, ((container.name, quantity),))
 
 
-REMEDY: Final = Remedy(against_refusal=_for_refusal)
+REMEDY: Final = Remedy(against_refusal=_edits_for_refusal)

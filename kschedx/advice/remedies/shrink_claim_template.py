@@ -1,4 +1,8 @@
-"""Ask for smaller volumes in a StatefulSet whose claims a quota of storage refuses."""
+"""Proposes smaller volumes for a StatefulSet whose claims a storage quota refuses.
+
+For example, 30Gi of the quota are left for three missing replicas, which each ask for 50Gi. The fix
+requests 10Gi in `volumeClaimTemplates`.
+"""
 
 from collections.abc import Iterator
 from typing import ClassVar, Final
@@ -43,28 +47,33 @@ class ShrinkClaimTemplate(Edit):
         return replace(workload, spec=replace(workload.spec, volume_claim_templates=claims))
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
-        item = template_owner(pod, cluster.snapshot)
-        assert item is not None
-        step = self.workload_step(item)
-        name = ("statefulset", item.name, "-n", item.namespace)
+        workload = template_owner(pod, cluster.snapshot)
+        assert workload is not None
+        step = self.workload_step(workload)
+        name = ("statefulset", workload.name, "-n", workload.namespace)
+        # volumeClaimTemplates is immutable, so the StatefulSet is recreated. Its pods keep running.
         command = replace_command(name, step.patch, then=("replace", "--force", "--cascade=orphan"))
         return replace(step, command=command)
 
 
-def _for_refusal(refusal: CreationRefusal, item: Workload, admission: Admission) -> Iterator[Edit]:
+def _edits_for_refusal(
+    refusal: CreationRefusal, workload: Workload, admission: Admission
+) -> Iterator[Edit]:
+    """Yield the largest round size with which the claims of all missing pods fit into the quota."""
     if not (isinstance(refusal, QuotaRefusal) and refusal.need):
         return
     # The edit and its commands are those of the built-in kind.
-    has_one_template = type(item) is StatefulSet and len(item.claim_templates) == 1
+    has_one_template = type(workload) is StatefulSet and len(workload.claim_templates) == 1
     if not (refusal.resource.endswith("storage") and has_one_template):
         return
 
     quota = admission.snapshot.all(ResourceQuota)[refusal.quota]
     hard = full_amount(counted_resource(refusal.resource), quota.spec.hard[refusal.resource])
-    share = (hard - refusal.used) // missing_pods(refusal, item, admission)
-    gibibytes = max((size >> 30 for size in round_amounts("storage", 0, share + 1)), default=0)
+    bytes_per_claim = (hard - refusal.used) // missing_pods(refusal, workload, admission)
+    round_sizes = round_amounts("storage", 0, bytes_per_claim + 1)
+    gibibytes = max((size >> 30 for size in round_sizes), default=0)
     if gibibytes > 0:
         yield ShrinkClaimTemplate(f"{gibibytes}Gi")
 
 
-REMEDY: Final = Remedy(against_refusal=_for_refusal)
+REMEDY: Final = Remedy(against_refusal=_edits_for_refusal)

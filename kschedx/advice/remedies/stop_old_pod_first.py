@@ -1,7 +1,8 @@
-"""Let a rollout stop an old pod before it starts a new one, if it is in its own way.
+"""Proposes a strategy with which a rollout stops an old pod before it starts a new one.
 
-The old pods may hold the room, a host port, a volume or the quota that the new pod needs. How a
-kind of workload stops them first is known only to `Rollable`.
+The old pods may hold the room, a host port, a volume or the quota that the new pod needs, so that
+the rollout blocks itself. For a Deployment, the fix is `maxSurge: 0`. Other kinds of workloads have
+other settings, which their `Rollable` classes provide.
 """
 
 from __future__ import annotations
@@ -28,6 +29,7 @@ if TYPE_CHECKING:
     from kschedx.advice.trials.goal import Goal
 
 _MAX_UNAVAILABLE_TRIED: Final = 2
+"""The highest maxUnavailable that is proposed together with maxSurge 0."""
 
 
 class ChangeStrategy(Edit):
@@ -55,6 +57,7 @@ class ChangeStrategy(Edit):
         return apply_patch(workload, self.change.patch)
 
     def for_workload(self, item: Workload, stored: Workload | None) -> Edit | None:
+        """Return the same change for another workload; None if that has no such setting."""
         changes = item.leaner_strategies() if isinstance(item, Rollable) else ()
         for change in changes:
             if change.action == self.change.action:
@@ -65,35 +68,45 @@ class ChangeStrategy(Edit):
         return self.patch_step(self.target, self.change.patch)
 
 
-def strategies_without_surge(item: Rollable) -> Iterator[SetStrategy]:
-    """Yield strategies with maxSurge 0, the lowest maxUnavailable first."""
-    if item.replica_limits is not None:
-        for unavailable in range(1, _MAX_UNAVAILABLE_TRIED + 1):
-            yield SetStrategy(f"{item.namespace}/{item.name}", 0, unavailable, item.kind)
+def strategies_without_surge(workload: Rollable) -> Iterator[SetStrategy]:
+    """Yield strategies with maxSurge 0, the lowest maxUnavailable first.
+
+    Nothing is yielded if the workload's rollout lacks these settings, as with Recreate.
+    """
+    if workload.replica_limits is None:
+        return
+    key = f"{workload.namespace}/{workload.name}"
+    for max_unavailable in range(1, _MAX_UNAVAILABLE_TRIED + 1):
+        yield SetStrategy(key, max_surge=0, max_unavailable=max_unavailable, kind=workload.kind)
 
 
-def leaner_strategies(item: Rollable) -> Iterator[SetStrategy | ChangeStrategy]:
+def leaner_strategies(workload: Rollable) -> Iterator[SetStrategy | ChangeStrategy]:
     """Yield all changes of a workload's strategy with which its rollout needs less room."""
-    yield from (ChangeStrategy(ObjectIdentity.of(item), each) for each in item.leaner_strategies())
-    yield from strategies_without_surge(item)
+    for change in workload.leaner_strategies():
+        yield ChangeStrategy(ObjectIdentity.of(workload), change)
+    yield from strategies_without_surge(workload)
 
 
-def _for_blocked_rollout(incident: Incident) -> Iterator[Proposal]:
-    item = incident.workload
+def _propose_for_blocked_rollout(incident: Incident) -> Iterator[Proposal]:
+    """Yield each leaner strategy, if a rollout is stuck while it keeps its old pods."""
+    workload = incident.workload
     diagnosis = incident.investigation.diagnosis if incident.investigation else None
     if isinstance(diagnosis, RolloutStuck) and diagnosis.domains:
-        return  # even without old pods, the replicas do not fit
-    if isinstance(item, Rollable) and incident.has_old_pods_in_the_way:
-        for edit in leaner_strategies(item):
+        return  # anti-affinity needs more nodes or zones than there are, even without old pods
+    if isinstance(workload, Rollable) and incident.has_old_pods_in_the_way:
+        for edit in leaner_strategies(workload):
             yield (edit,)
 
 
-def _for_next_rollout(goal: Goal) -> Iterator[Proposal]:
-    if isinstance(item := goal.item(), Rollable):
-        for edit in leaner_strategies(item):
+def _propose_for_next_rollout(goal: Goal) -> Iterator[Proposal]:
+    """Yield each leaner strategy, for a change after which the next rollout would get stuck."""
+    workload = goal.item()
+    if isinstance(workload, Rollable):
+        for edit in leaner_strategies(workload):
             yield (edit,)
 
 
 REMEDY: Final = Remedy(
-    propose=_for_blocked_rollout, against_risk={RiskCode.NO_ROLLOUT: _for_next_rollout}
+    propose=_propose_for_blocked_rollout,
+    against_risk={RiskCode.NO_ROLLOUT: _propose_for_next_rollout},
 )

@@ -1,7 +1,9 @@
 """The table of all remedies, by the names of their modules in this folder.
 
-The order is that in which they are asked, and not that of the fixes on a card. In a large cluster
-the work limit may end a search early, so cheap and likely remedies come first.
+A remedy proposes one kind of fix, such as uncordoning a node. Each module here defines a `REMEDY`,
+whose class is in `remedy.py`. The searches call the remedies in the order of the table, which is
+not the order of the fixes in an answer. In a large cluster a search may hit its work limit and end
+early, so cheap and likely remedies come first.
 """
 
 from functools import cache
@@ -16,7 +18,7 @@ class RemedyEntry(NamedTuple):
 
     module: str
     only_for_risks: bool = False
-    """Whether the remedy has nothing but `against_risk`. `why` starts faster without it."""
+    """Whether the remedy is only for the risks of a change, so that `why` need not import it."""
 
 
 REMEDIES: Final = (
@@ -71,6 +73,9 @@ REMEDIES: Final = (
 
 @cache
 def remedies(*, with_risks: bool = False) -> tuple[Remedy, ...]:
-    """Return the remedies in the order of the table, and import their modules."""
+    """Import the remedies' modules, and return the remedies in the order of the table.
+
+    Those that are only for the risks of a change are included only if `with_risks` is set.
+    """
     modules = [entry.module for entry in REMEDIES if with_risks or not entry.only_for_risks]
     return tuple(import_module(f"{__package__}.{module}").REMEDY for module in modules)

@@ -1,4 +1,10 @@
-"""The edits that take back the change which is to blame for a problem, or contain it."""
+"""Proposes to undo the recent change that is to blame for a Pending or refused pod.
+
+For example, another Deployment grew from 2 to 10 replicas and took the room, so the fix scales it
+back. A `Suspect` is one recent change, with the objects as they were before it. The culprit is the
+set of suspects that are to blame. A change that cannot be undone is limited instead: a new Job is
+suspended, and a new workload is scaled down.
+"""
 
 from bisect import bisect_left
 from collections.abc import Callable, Iterator, Sequence
@@ -43,7 +49,8 @@ from kschedx.replay.simulate.world import World
 
 _MAX_TRIALS: Final = 3
 """How many numbers of replicas are tried for one workload."""
-_MAX_LABELLED: Final = 5
+_MAX_RELABELLED_NODES: Final = 5
+"""Lost labels are put back only if the change has relabelled at most this many nodes."""
 _MAY_PREEMPT_AGAIN: Final = Row(Label.NOTE, "when its pods come back, they may preempt again")
 
 
@@ -54,148 +61,196 @@ def edits_to_take_back(
     plane: ControlPlane,
     helps: Callable[[Edits], bool],
 ) -> Iterator[Edits]:
-    """Yield the edits that take all these changes back. The first set that works is enough."""
-    # A new workload has no earlier size, so it gives up what is still lacking after the others.
-    *others, last = sorted(suspects, key=lambda each: each.change.code is ChangeCode.CREATED)
-    parts = [CulpritEdits(each, pod, cluster, plane, helps).as_part() for each in others]
-    if not all(parts):
+    """Yield sets of edits that each undo all these changes. The first set that works is enough.
+
+    `helps` says, without a simulation, whether the pod would fit or be admitted after some edits.
+    """
+    # A new workload has no earlier size to go back to. So it comes last, and gives up as much as
+    # is still needed once the other changes are undone.
+    *others, last = sorted(suspects, key=lambda suspect: suspect.change.code is ChangeCode.CREATED)
+    edits_by_suspect = [
+        CulpritEdits(other, pod, cluster, plane, helps).as_part() for other in others
+    ]
+    if not all(edits_by_suspect):
         return
-    first = tuple(edit for part in parts for edit in part)
-    rolls = any(isinstance(edit, UndoRollout) for edit in first)  # only a simulation shows that
-    rest = CulpritEdits(last, pod, cluster, plane, lambda edits: rolls or helps((*first, *edits)))
+    first_edits = tuple(edit for edits in edits_by_suspect for edit in edits)
+    rolls_back = any(isinstance(edit, UndoRollout) for edit in first_edits)
+
+    def helps_after_others(edits: Edits) -> bool:
+        # Only a simulation shows the effect of a rollback, so assume that it helps.
+        return rolls_back or helps((*first_edits, *edits))
+
+    against_last = CulpritEdits(last, pod, cluster, plane, helps_after_others)
     if not others or last.change.code is ChangeCode.CREATED:
-        yield from ((*first, *edits) for edits in rest.proposals())
-    elif part := rest.as_part():
-        yield *first, *part
+        for edits in against_last.proposals():
+            yield (*first_edits, *edits)
+    elif last_edits := against_last.as_part():
+        yield (*first_edits, *last_edits)
 
 
 def steps_for_defaults(suspects: Sequence[Suspect]) -> Iterator[ManualStep]:
-    """Yield the correction of each LimitRange, whose right defaults only its owner knows."""
-    for item in (each.change.object for each in suspects if each.change.suffices):
-        if item.kind == LimitRange.kind_name:
+    """Yield a step that corrects the defaults of each LimitRange that is to blame by itself.
+
+    The step is manual, since only the LimitRange's owner knows the right values.
+    """
+    for suspect in suspects:
+        changed = suspect.change.object
+        if suspect.change.suffices and changed.kind == LimitRange.kind_name:
             yield ManualStep(
-                f"Correct the defaults of LimitRange {item.name}, and delete the Pending pod",
+                f"Correct the defaults of LimitRange {changed.name}, and delete the Pending pod",
                 (Row(Label.ASK, "an administrator of the cluster"),),
                 result="its replacement gets the new defaults",
                 remedy=RemedyKind.CORRECT_VALUE,
-            ).with_check(checks.manifest("limitrange", item.key, "default and defaultRequest"))
+            ).with_check(checks.manifest("limitrange", changed.key, "default and defaultRequest"))
 
 
 class CulpritEdits(Record):
-    """Proposes the edits against one change, for one pod."""
+    """Proposes the edits that undo one recent change, for the sake of one waiting pod."""
 
     suspect: Suspect
     pod: Pod
     cluster: ClusterView
     plane: ControlPlane
     helps: Callable[[Edits], bool]
-    """The function that says whether the pod then fits, or is admitted. It simulates nothing."""
+    """Says whether the pod fits, or is admitted, after some edits. It runs no simulation."""
 
     def proposals(self) -> Iterator[Edits]:
-        """Yield the edits to simulate. The first that works is enough."""
+        """Yield the sets of edits to simulate. The first that works is enough."""
         suspect = self.suspect
-        snapshot = self.cluster.snapshot
-        first = next(iter(suspect.pods), None)
         if suspect.is_own:
             yield from self._own_scale_down()
         elif suspect.change.code in (ChangeCode.RELABELLED, ChangeCode.CORDONED):
-            yield from filter(None, [self._node_edits()])
-        elif first is None or suspect.is_of_nodes:
-            return
-        elif is_one_per_node(first) and (suspect.added or suspect.revision is None):
+            if edits := self._node_edits():
+                yield edits
+        elif suspect.pods and not suspect.is_of_nodes:
+            yield from self._edits_of_other_workload(suspect.pods[0])
+
+    def _edits_of_other_workload(self, other_pod: Pod) -> Iterator[Edits]:
+        """Yield the edits for the workload of `other_pod`, which the change added or altered."""
+        suspect = self.suspect
+        controller = other_pod.metadata.controller
+        if is_one_per_node(other_pod) and (suspect.added or suspect.revision is None):
             return  # a DaemonSet may go back to its earlier size, but it stays on its nodes
-        elif first.metadata.controller is None:
+        if controller is None:
             if len(suspect.pods) == 1:
-                yield (DeleteBarePod(first.spec.node_name, (first.key,)),)
-        elif workload_kind(first.metadata.controller).runs_to_completion:
-            yield (self._suspension(),)
-        elif (item := template_owner(first, snapshot)) is not None:
+                yield (DeleteBarePod(other_pod.spec.node_name, (other_pod.key,)),)
+        elif workload_kind(controller).runs_to_completion:
+            yield (self._suspend_job(),)
+        elif (workload := template_owner(other_pod, self.cluster.snapshot)) is not None:
             if suspect.revision is not None:
-                yield from self._rollback(item)
+                yield from self._rollback(workload)
             else:
-                yield from islice(self._scale_downs(item, first), _MAX_TRIALS)
+                yield from islice(self._scale_downs(workload, other_pod), _MAX_TRIALS)
 
     def as_part(self) -> Edits:
-        """Return the edits for one of several changes, also those that alone need no proposer."""
-        suspect = self.suspect
+        """Return the edits that undo this change, if it is one of several; empty if none can.
+
+        This includes the rollback of the pod's own workload. If that change is to blame alone,
+        `roll_back.py` proposes it.
+        """
         snapshot = self.cluster.snapshot
-        if suspect.is_own and (item := rollable_owner(self.pod, snapshot)):
-            return tuple(filter(None, [UndoRollout.of(item, snapshot)]))
+        if self.suspect.is_own and (workload := rollable_owner(self.pod, snapshot)):
+            undo = UndoRollout.of(workload, snapshot)
+            return (undo,) if undo else ()
         return next(self.proposals(), ())
 
     def _own_scale_down(self) -> Iterator[Edits]:
-        earlier = self.suspect.replicas
-        item = template_owner(self.pod, self.cluster.snapshot)
-        if not (earlier and item):
+        """Yield fewer replicas for the pod's own workload, if its scale-up is to blame."""
+        earlier_replicas = self.suspect.replicas
+        workload = template_owner(self.pod, self.cluster.snapshot)
+        if not (earlier_replicas and workload):
             return
         if self.pod.key not in self.cluster.waiting:  # the added pods are refused
-            yield (ReduceReplicas(item.kind, key_of(item), item.replicas, earlier),)
-        elif fewer := ReduceReplicas.of(self.pod, self.cluster):
-            yield (fewer,)
+            yield (
+                ReduceReplicas(
+                    workload.kind, key_of(workload), workload.replicas, earlier_replicas
+                ),
+            )
+        elif scale_down := ReduceReplicas.of(self.pod, self.cluster):
+            yield (scale_down,)
 
     def _node_edits(self) -> Edits:
         if self.suspect.change.code is ChangeCode.CORDONED:
             return tuple(map(Uncordon, self.suspect.change.nodes))
-        return tuple(self._labels())
+        return tuple(self._restore_labels())
 
-    def _labels(self) -> Iterator[LabelNode]:
-        nodes = [item for item in self.suspect.earlier if isinstance(item, Node)]
-        if len(nodes) <= _MAX_LABELLED:
-            for node in nodes:
-                lost = node.labels.items() - self.cluster.nodes[node.name].labels.items()
-                yield from (LabelNode(node.name, key, value) for key, value in sorted(lost))
+    def _restore_labels(self) -> Iterator[LabelNode]:
+        """Yield an edit for each label that a node had before the change, and no longer has."""
+        old_nodes = [item for item in self.suspect.earlier if isinstance(item, Node)]
+        if len(old_nodes) > _MAX_RELABELLED_NODES:
+            return
+        for node in old_nodes:
+            lost_labels = node.labels.items() - self.cluster.nodes[node.name].labels.items()
+            for key, value in sorted(lost_labels):
+                yield LabelNode(node.name, key, value)
 
-    def _suspension(self) -> HoldPods:
-        pods = {each.key: each for each in replicas(self.suspect.pods[0], self.cluster)}
-        running = tuple(key for key, each in pods.items() if each.spec.node_name)
-        item = rollable_owner(self.pod, self.cluster.snapshot)
-        edit = HoldPods(tuple(pods), gates=False, running=running)
-        return edit if item and item.is_rolling_out else replace(edit, until="the pod has its node")
+    def _suspend_job(self) -> HoldPods:
+        """Return the edit that suspends the other Job until the waiting pod has what it needs."""
+        job_pods = {pod.key: pod for pod in replicas(self.suspect.pods[0], self.cluster)}
+        running = tuple(key for key, pod in job_pods.items() if pod.spec.node_name)
+        workload = rollable_owner(self.pod, self.cluster.snapshot)
+        edit = HoldPods(tuple(job_pods), gates=False, running=running)
+        if workload and workload.is_rolling_out:
+            return edit  # by default, the hold lasts until the rollout is done
+        return replace(edit, until="the pod has its node")
 
-    def _rollback(self, item: Workload) -> Iterator[Edits]:
+    def _rollback(self, workload: Workload) -> Iterator[Edits]:
+        """Yield the rollback of another workload, if the change is its latest revision."""
         snapshot = self.cluster.snapshot
-        if previous_revision(item, snapshot) is self.suspect.revision:
-            undo = UndoOtherRollout.of_other(item, snapshot, self.pod.namespace)
+        if previous_revision(workload, snapshot) is self.suspect.revision:
+            undo = UndoOtherRollout.of_other(workload, snapshot, self.pod.namespace)
             if undo:
                 yield (undo,)
 
-    def _scale_downs(self, item: Workload, pod: Pod) -> Iterator[Edits]:
-        """Yield the earlier number of replicas, and then the highest ones that may help."""
+    def _scale_downs(self, workload: Workload, pod: Pod) -> Iterator[Edits]:
+        """Yield scale-downs of another workload, to which `pod` belongs.
+
+        If the workload has grown, it goes back to its earlier size. Otherwise the two smallest
+        scale-downs that may help are yielded, and then the one to zero replicas.
+        """
         order = self._deletion_order(pod)
-        earlier = self.suspect.replicas
-        if not isinstance(item, Scalable) or item.metadata.controller or not order:
+        earlier_replicas = self.suspect.replicas
+        if not isinstance(workload, Scalable) or workload.metadata.controller or not order:
             return
 
-        def scaled_by(count: int) -> Edits:
-            left = len(order) - count
-            keys = tuple(order[:count])
-            return (ScaleBack(item.kind, key_of(item), left, keys, bool(left) and left == earlier),)
+        def scale_down_by(count: int) -> Edits:
+            remaining = len(order) - count
+            deleted = tuple(order[:count])
+            is_earlier_count = remaining > 0 and remaining == earlier_replicas
+            return (
+                ScaleBack(workload.kind, key_of(workload), remaining, deleted, is_earlier_count),
+            )
 
-        if earlier and earlier < len(order):
-            yield scaled_by(len(order) - earlier)
+        if earlier_replicas and earlier_replicas < len(order):
+            yield scale_down_by(len(order) - earlier_replicas)
             return  # fewer replicas than it has long had would make it a victim too
         counts = range(1, len(order) + 1)
-        fewest = bisect_left(counts, x=True, key=lambda count: self.helps(scaled_by(count)))
-        yield from map(
-            scaled_by, dict.fromkeys((*counts[fewest : fewest + 2], *counts[fewest:][-1:]))
-        )
+        # This is a binary search for the first count that helps, since False sorts before True.
+        first = bisect_left(counts, x=True, key=lambda count: self.helps(scale_down_by(count)))
+        helpful_counts = counts[first:]
+        if helpful_counts:
+            for count in dict.fromkeys((*helpful_counts[:2], helpful_counts[-1])):
+                yield scale_down_by(count)
 
     def _deletion_order(self, pod: Pod) -> list[str]:
-        """Return the pods of a workload in the order in which its controller deletes them."""
+        """Return the keys of the pods of `pod`'s workload, in the order of a scale-down.
+
+        The result is empty if the workload is in a rollout, lacks pods, or is not simulated.
+        """
         world = World(self.plane, self.cluster.snapshot, Timing())
         owner = owner_of(pod.metadata)
-        item = template_owner(pod, self.cluster.snapshot)
-        if owner is None or item is None or owner not in world.store.workloads:
+        workload = template_owner(pod, self.cluster.snapshot)
+        if owner is None or workload is None or owner not in world.store.workloads:
             return []
         active = [live for live in world.store.pods_of(owner) if live.active]
-        if len(active) != item.replicas:
-            return []  # it is in a rollout, or lacks pods
+        if len(active) != workload.replicas:
+            return []
         order = controller_of(world, owner).pods_to_delete(active, len(active))
         return [live.key for live in order]
 
 
 def _propose(incident: Incident) -> Iterator[Proposal]:
-    """Yield a fix for each way to take the culprit back, and note the ways that fail."""
+    """Yield a fix for each way to undo the blamed changes, and record the ways that fail."""
     culprit = incident.facts.culprit
     outcomes = incident.outcomes
     if culprit is None or outcomes is None or incident.is_foreseen or incident.waiting_is_enough:
@@ -204,14 +259,14 @@ def _propose(incident: Incident) -> Iterator[Proposal]:
     cluster = incident.cluster
 
     def fits(edits: Edits) -> bool:
-        after = apply_all(edits, pod, cluster)[1]
+        _, after = apply_all(edits, pod, cluster)
         return bool(incident.scheduler.attempt(after.view(pod), after, dry_runs=False).winners)
 
     was_preempted = any(change.code is ChangeCode.PREEMPTED for change in culprit.changes)
     for suspects in culprit.ways_back:
-        is_cordon = [each.change.code for each in suspects] == [ChangeCode.CORDONED]
+        is_cordon = len(suspects) == 1 and suspects[0].change.code == ChangeCode.CORDONED
         if is_cordon and incident.has_fix(Uncordon.code):
-            continue  # fewer of the nodes are enough
+            continue  # another fix already uncordons the nodes that are needed
         fix = None
         for edits in edits_to_take_back(suspects, pod, cluster, outcomes.control_plane, fits):
             fix = incident.tested(Candidate(edits, stated_kind=kind_of(edits)))
@@ -225,7 +280,9 @@ def _propose(incident: Incident) -> Iterator[Proposal]:
         elif fix and fix.is_partial:
             incident.review.reject(fix, DOES_NOT_HELP)
             if incident.review.would_show(fix):
-                incident.review.futile.append(join_names([each.change.who for each in suspects]))
+                # The answer then says that undoing their change is no longer enough.
+                authors = [suspect.change.who for suspect in suspects]
+                incident.review.futile.append(join_names(authors))
     yield from map(Candidate.of_manual_step, steps_for_defaults(culprit.causes))
 
 

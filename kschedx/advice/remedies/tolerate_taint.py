@@ -1,6 +1,8 @@
-"""Let the pod tolerate a taint of its nodes, or one that the user's change gives them.
+"""Proposes a toleration for a taint that keeps a pod from its nodes.
 
-A toleration for reserved nodes is only a detail if other nodes would do: see `called_for.py`.
+The taint may be on a node that rejects a Pending pod now, or one that the user's change is about to
+add. If the taint reserves nodes for others and other nodes would do, `advice/called_for.py` later
+moves the fix to --details.
 """
 
 from __future__ import annotations
@@ -26,33 +28,35 @@ if TYPE_CHECKING:
 
 
 def lasting_taint_of(cause: UntoleratedTaint) -> Taint | None:
-    """Return the taint that rejects the pod; None if it only shows the state of the node."""
+    """Return the taint that rejects the pod; None if it marks the node as cordoned or unhealthy."""
     if cause.key == UNSCHEDULABLE.key or cause.key.startswith(UNHEALTHY):
         return None
     return Taint(cause.key, cause.value, cause.effect)
 
 
-def _for_taint(cause: UntoleratedTaint, _: PodAndRejectingNode) -> Iterator[Edit]:
+def _tolerate_taint(cause: UntoleratedTaint, _: PodAndRejectingNode) -> Iterator[Edit]:
     if taint := lasting_taint_of(cause):
         yield AddToleration(taint)
 
 
-def _for_new_taints(goal: Goal) -> Iterator[Edits]:
+def _tolerate_new_taints(goal: Goal) -> Iterator[Edits]:
     """Yield the tolerations with which a workload stays on the nodes that the change taints."""
     world = goal.run.world
-    item = goal.item()
-    if not isinstance(item, Rollable):
+    if not isinstance(goal.item(), Rollable):
         return
-    taints: dict[Taint, None] = {}
+    taints: list[Taint] = []
+    # These are the pods before the change, and their nodes after it.
     for live in active_pods_of(goal.owner, world.initial.store):
-        if (node := world.snapshot.get(Node, live.node)) is not None:
-            taints |= dict.fromkeys(
-                untolerated_taints(permanent_taints(node), live.pod.spec.tolerations)
-            )
-    yield tuple(map(AddToleration, taints))
+        node = world.snapshot.get(Node, live.node)
+        if node is not None:
+            taints += untolerated_taints(permanent_taints(node), live.pod.spec.tolerations)
+    yield tuple(AddToleration(taint) for taint in dict.fromkeys(taints))
 
 
 REMEDY: Final = Remedy(
-    against_rejection={UntoleratedTaint: _for_taint},
-    against_risk={RiskCode.REMOVED: _for_new_taints, RiskCode.NO_RESTART: _for_new_taints},
+    against_rejection={UntoleratedTaint: _tolerate_taint},
+    against_risk={
+        RiskCode.REMOVED: _tolerate_new_taints,
+        RiskCode.NO_RESTART: _tolerate_new_taints,
+    },
 )

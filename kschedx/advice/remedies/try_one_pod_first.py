@@ -1,6 +1,8 @@
-"""Hold the rollout of a StatefulSet after its first pod, with a partition.
+"""Proposes a partition that holds a StatefulSet's rollout after its first pod.
 
-That only parks the change, so it is on a card only if nothing lets the rollout complete.
+If a change would get the rollout of 5 replicas stuck, `partition: 4` updates only the pod with the
+highest ordinal. That only postpones the rest of the change. So the fix is shown by default only if
+no other fix lets the rollout complete.
 """
 
 from __future__ import annotations
@@ -18,14 +20,17 @@ if TYPE_CHECKING:
     from kschedx.advice.trials.goal import Goal
 
 
-def _for_stuck_rollout(goal: Goal) -> Iterator[Proposal]:
+def _set_partition(goal: Goal) -> Iterator[Proposal]:
     stuck = goal.rollout
+    # With `doubted_pods`, the rollout is stuck only on the assumption that they never recover.
     if stuck is None or stuck.worst.doubted_pods or len(stuck.worst.rollout.steps) != 1:
         return
-    item = stuck.item
-    replaces_in_turn = item.numbers_pods_in_sequence and item.replaces_pods and not item.recreates
-    if replaces_in_turn and item.replicas > 1:
-        yield (SetPartition(key_of(item), item.replicas - 1),)
+    workload = stuck.item
+    updates_by_ordinal = (
+        workload.numbers_pods_in_sequence and workload.replaces_pods and not workload.recreates
+    )
+    if updates_by_ordinal and workload.replicas > 1:
+        yield (SetPartition(key_of(workload), workload.replicas - 1),)
 
 
-REMEDY: Final = Remedy(against_risk={RiskCode.STUCK: _for_stuck_rollout})
+REMEDY: Final = Remedy(against_risk={RiskCode.STUCK: _set_partition})

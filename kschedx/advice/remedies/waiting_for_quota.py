@@ -1,4 +1,8 @@
-"""Finds the workloads that wait for a quota. When it is raised, any of them may take the room."""
+"""Finds the workloads whose next pods a full ResourceQuota refuses.
+
+Once a quota is raised, any workload that waits for it may take the new room first. So a fix that
+raises the quota for one workload has to leave room for the others too.
+"""
 
 from collections.abc import Collection
 
@@ -15,25 +19,30 @@ from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.control_plane import ControlPlane
 
 
-def full_quotas(item: Workload, snapshot: Snapshot, plane: ControlPlane) -> list[QuotaRefusal]:
+def full_quotas(workload: Workload, snapshot: Snapshot, plane: ControlPlane) -> list[QuotaRefusal]:
     """Return the refusals of the full quotas that keep a workload from creating pods now."""
-    if not snapshot.in_namespace(ResourceQuota, item.namespace):
+    if not snapshot.in_namespace(ResourceQuota, workload.namespace):
         return []
-    refusals = workload_state(snapshot, item, plane.server).not_created
-    return [each for each in refusals if isinstance(each, QuotaRefusal) and each.need]
+    refusals = workload_state(snapshot, workload, plane.server).not_created
+    # A `need` of 0 means that the pod omits a request or limit, and not that the quota is full.
+    return [refusal for refusal in refusals if isinstance(refusal, QuotaRefusal) and refusal.need]
 
 
 def waiting_for_quotas(
-    quotas: Collection[str], item: Workload, snapshot: Snapshot, plane: ControlPlane
+    quotas: Collection[str], workload: Workload, snapshot: Snapshot, plane: ControlPlane
 ) -> tuple[Workload, ...]:
-    """Return the workloads other than `item` whose next pods one of these quotas refuses."""
+    """Return the workloads other than `workload` whose next pods one of these quotas refuses.
+
+    The quotas are given as "namespace/name".
+    """
     if not quotas:
         return ()
     kinds = (Deployment, StatefulSet, DaemonSet, Job)
-    near = (each for kind in kinds for each in snapshot.in_namespace(kind, item.namespace).values())
-    others = (each for each in near if Owner.of(each) != Owner.of(item))
-    return tuple(
-        other
-        for other in others
-        if any(refusal.quota in quotas for refusal in full_quotas(other, snapshot, plane))
-    )
+    waiting: list[Workload] = []
+    for kind in kinds:
+        for other in snapshot.in_namespace(kind, workload.namespace).values():
+            if Owner.of(other) == Owner.of(workload):
+                continue
+            if any(refusal.quota in quotas for refusal in full_quotas(other, snapshot, plane)):
+                waiting.append(other)
+    return tuple(waiting)

@@ -1,7 +1,9 @@
-"""The least change of Cluster Autoscaler's node groups that helps a workload as far as any does.
+"""Finds the smallest change of Cluster Autoscaler's node groups that gets a workload its nodes.
 
-The autoscaler's replay without maxima shows which groups the pods need, and about how many nodes.
-Simulations then find the exact numbers, so that they also hold beside other waiting pods.
+For example: "raise the maximum of pool workers from 3 to 5 nodes". The search first replays the
+autoscaler with very high maxima, which shows which groups the pods need and about how many nodes.
+If that is not enough, it adds groups in other zones or with larger nodes. Simulations then find the
+exact numbers, so that these also hold while other pods wait for nodes.
 """
 
 from collections import Counter
@@ -24,7 +26,7 @@ from kschedx.model.cluster.pools import pools_of
 from kschedx.model.cluster.target_pools import TargetPools
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem.node_groups import CLUSTER_AUTOSCALER, GKE_POOL, OWN_LABEL
-from kschedx.model.snapshot.group_members import total_maximum
+from kschedx.model.snapshot.group_members import Members, total_maximum
 from kschedx.replay.simulate.outcome import Outcome, StopCode
 
 GroupEdits = tuple[NodeGroupEdit, ...]
@@ -33,29 +35,51 @@ _MAX_NEW_GROUPS: Final = 3
 
 
 def higher_maxima(
-    suitable: Sequence[NodeGroupStatus], more: int, cluster: ClusterView
+    suitable: Sequence[NodeGroupStatus], extra_nodes: int, cluster: ClusterView
 ) -> Iterator[NodeGroupEdit]:
-    """Yield an edit for each setting that limits one of these groups."""
+    """Yield an edit for each of the `suitable` groups, which raises its maximum by `extra_nodes`.
+
+    Groups that share one setting get equal edits. Groups in a zone that is down are skipped.
+    """
     pools = pools_of(cluster)
-    groups = [*(group for pool in pools.items for group in pool.groups), *pools.empty_groups]
-    dead = dead_zones(cluster.snapshot.all(Node))
-    alive = (group for group in groups if group.zone not in dead)
-    for group, status in ((g, s) for g in alive for s in g.statuses if s in suitable):
-        pool = [each for each in groups if each.name == group.name]
-        parts = tuple(part for each in pool for part in each.statuses)
-        like = next(node for each in pool for node in each.nodes)
-        name = group.name
-        before = status.health.max_size
-        is_pool = bool(group.zone) or not parts[1:]
-        total = total_maximum(pool)
-        before = total or before
-        is_shared = GKE_POOL in like.labels and all(p.health.max_size == before for p in parts)
-        if not (is_shared or total):
-            own = f"{name} in {group.zone}" if group.zone else status.name
-            name = own if parts[1:] else name
-            parts = (status,)
-            like = next(iter(group.nodes), like)
-        yield RaiseGroupMaximum(name, before, before + more, parts, like.name, is_pool, bool(total))
+    groups = [group for pool in pools.items for group in pool.groups]
+    groups += pools.empty_groups
+    zones_down = dead_zones(cluster.snapshot.all(Node))
+    for group in groups:
+        if group.zone in zones_down:
+            continue
+        for status in group.statuses:
+            if status in suitable:
+                pool_groups = [other for other in groups if other.name == group.name]
+                yield _raise_maximum(status, group, pool_groups, extra_nodes)
+
+
+def _raise_maximum(
+    status: NodeGroupStatus, group: Members, pool_groups: Sequence[Members], extra_nodes: int
+) -> RaiseGroupMaximum:
+    """Return the edit of the setting that limits one entry of the autoscaler's status.
+
+    `group` is the pool's part with that entry, and `pool_groups` are all parts of the pool.
+    """
+    statuses = tuple(entry for part in pool_groups for entry in part.statuses)
+    model_node = next(node for part in pool_groups for node in part.nodes)
+    name = group.name
+    is_pool = bool(group.zone) or len(statuses) == 1
+    total = total_maximum(pool_groups)
+    before = total or status.health.max_size
+    # GKE has one setting for all zones of a pool: a maximum for each zone, or a total.
+    has_maximum_per_zone = GKE_POOL in model_node.labels and all(
+        entry.health.max_size == before for entry in statuses
+    )
+    if not (has_maximum_per_zone or total):
+        # The group has a maximum of its own.
+        if len(statuses) > 1:
+            name = f"{name} in {group.zone}" if group.zone else status.name
+        statuses = (status,)
+        model_node = next(iter(group.nodes), model_node)
+    return RaiseGroupMaximum(
+        name, before, before + extra_nodes, statuses, model_node.name, is_pool, bool(total)
+    )
 
 
 class NodeGroupSearch(Record):
@@ -63,97 +87,141 @@ class NodeGroupSearch(Record):
 
     pod: Pod
     outcomes: Outcomes
+    """Simulates edits: `of` in full, and `at_best` quickly, in only one order of events."""
 
     def run(self, suitable: Sequence[NodeGroupStatus]) -> GroupEdits:
-        """Return the edits; none if waiting does as well. `suitable` are the pod's groups."""
-        waiting = self.outcomes.of((), self.pod)
-        if waiting and not (waiting.stop and waiting.stop.code is StopCode.NO_NODE):
+        """Return the smallest edits that get the workload furthest; none if waiting does as well.
+
+        `suitable` are the node groups whose nodes would suit the pod.
+        """
+        baseline = self.outcomes.of((), self.pod)
+        if baseline and not (baseline.stop and baseline.stop.code is StopCode.NO_NODE):
             return ()
-        plenty = len(self.outcomes.cluster.waiting) + (waiting.wanted if waiting else 0)
-        most: GroupEdits = tuple(
+        # This is an upper bound, since no pod needs more than one new node.
+        plenty = len(self.outcomes.cluster.waiting) + (baseline.wanted if baseline else 0)
+        largest: GroupEdits = tuple(
             dict.fromkeys(higher_maxima(suitable, plenty, self.outcomes.cluster))
         )
-        guess = self._guess(most) if most else ()
-        if (first := self.outcomes.at_best(guess, self.pod)) is None or waiting is None:
-            return guess
-        if not (first.reaches_goal and self._progress(guess)[:1] == (True,)):
-            most = self._with_new_groups(most, plenty)
-            goal = max(self._progress(most), _progress(waiting))
-        else:
-            goal = self._progress(guess)
+        estimate = self._estimate_maxima(largest) if largest else ()
+        quick_outcome = self.outcomes.at_best(estimate, self.pod)
+        if quick_outcome is None or baseline is None:
+            return estimate  # the work limit allows no simulation
 
-        def may_do(edits: Edits) -> bool:
-            quick = self.outcomes.at_best(edits, self.pod)
-            return quick is not None and _progress(quick) >= goal
+        if quick_outcome.reaches_goal and self._reaches_goal(estimate):
+            target = self._progress_with(estimate)
+        else:
+            largest = self._with_new_groups(largest, plenty)
+            target = max(self._progress_with(largest), _progress(baseline))
+        if target == _progress(baseline):
+            return estimate if self._progress_with(estimate) > target else ()
+        return self._minimize(estimate, largest, target)
+
+    def _minimize(
+        self, estimate: GroupEdits, largest: GroupEdits, target: tuple[int, ...]
+    ) -> GroupEdits:
+        """Return the smallest edits with which the workload's `_progress` reaches `target`."""
+
+        def may_be_enough(edits: Edits) -> bool:
+            quick_outcome = self.outcomes.at_best(edits, self.pod)
+            return quick_outcome is not None and _progress(quick_outcome) >= target
 
         def is_enough(edits: Edits) -> bool:
-            return may_do(edits) and self._progress(edits) >= goal
+            return may_be_enough(edits) and self._progress_with(edits) >= target
 
-        if goal == _progress(waiting):
-            return guess if self._progress(guess) > goal else ()
-        low = cast("GroupEdits", least(guess if may_do(guess) else most, may_do))
-        larger = (tuple(replace(e, after=e.after + more) for e in low) for more in (0, 1, 2, 4))
-        return cast("GroupEdits", least(next(filter(is_enough, larger), most), is_enough))
+        # Quick simulations give a lower bound. Other orders of events may need a few nodes more.
+        start = estimate if may_be_enough(estimate) else largest
+        lower_bound = cast("GroupEdits", least(start, may_be_enough))
+        enough = largest
+        for extra_nodes in (0, 1, 2, 4):
+            raised = tuple(replace(edit, after=edit.after + extra_nodes) for edit in lower_bound)
+            if is_enough(raised):
+                enough = raised
+                break
+        return cast("GroupEdits", least(enough, is_enough))
 
-    def _progress(self, edits: Edits) -> tuple[int, ...]:
+    def _reaches_goal(self, edits: Edits) -> bool:
+        outcome = self.outcomes.of(edits, self.pod)
+        return outcome is not None and outcome.reaches_goal
+
+    def _progress_with(self, edits: Edits) -> tuple[int, ...]:
+        """Return the `_progress` in a full simulation; empty, and so lowest, at the work limit."""
         outcome = self.outcomes.of(edits, self.pod)
         return _progress(outcome) if outcome else ()
 
-    def _guess(self, most: GroupEdits) -> GroupEdits:
-        """Return the maxima to which the groups of the pod's controller would grow without any."""
-        _, cluster = apply_all(most, self.pod, self.outcomes.cluster)
+    def _estimate_maxima(self, largest: GroupEdits) -> GroupEdits:
+        """Return edits with the sizes to which the groups would grow under the `largest` maxima.
+
+        Only the groups that get a node for a pod of this pod's controller are included.
+        """
+        _, cluster = apply_all(largest, self.pod, self.outcomes.cluster)
         pods = [view.pod for view in cluster.waiting.values()]
         owner = self.pod.metadata.controller
-        own = {
-            self.pod.key,
-            *(pod.key for pod in pods if owner and pod.metadata.controller == owner),
-        }
+        own_keys = {pod.key for pod in pods if owner and pod.metadata.controller == owner}
+        own_keys.add(self.pod.key)
         assert self.outcomes.control_plane.autoscaling is not None
         plan = self.outcomes.control_plane.autoscaling.of(cluster).plans(pods)[0]
-        counts = Counter(added.node.labels.get(OWN_LABEL) for added in plan)
-        used = {added.node.labels.get(OWN_LABEL) for added in plan if own.intersection(added.pods)}
-        sizes = (
-            (
-                edit,
-                (sum if edit.is_total else max)(
-                    part.health.cloud_provider_target + counts[part.name] for part in edit.parts
-                ),
-            )
-            for edit in most
-            if isinstance(edit, RaiseGroupMaximum) and any(p.name in used for p in edit.parts)
-        )
-        return tuple(replace(edit, after=size) for edit, size in sizes if size > edit.before)
+        # A simulated node has the name of its group in the label OWN_LABEL.
+        added_by_group = Counter(added.node.labels.get(OWN_LABEL) for added in plan)
+        used_groups = {
+            added.node.labels.get(OWN_LABEL) for added in plan if own_keys.intersection(added.pods)
+        }
 
-    def _with_new_groups(self, edits: GroupEdits, size: int) -> GroupEdits:
-        """Add groups in other zones or of larger nodes, while they help more pods."""
+        edits = []
+        for edit in largest:
+            if not isinstance(edit, RaiseGroupMaximum):
+                continue
+            if not any(part.name in used_groups for part in edit.parts):
+                continue
+            sizes = [
+                part.health.cloud_provider_target + added_by_group[part.name] for part in edit.parts
+            ]
+            needed = sum(sizes) if edit.is_total else max(sizes)
+            if needed > edit.before:
+                edits.append(replace(edit, after=needed))
+        return tuple(edits)
+
+    def _with_new_groups(self, edits: GroupEdits, max_size: int) -> GroupEdits:
+        """Add groups in other zones or of larger nodes, as long as each helps more pods."""
         for _ in range(_MAX_NEW_GROUPS):
             outcome = self.outcomes.of(edits, self.pod)
             if outcome is None or outcome.stop is None or outcome.not_checked:
                 break
-            larger = ((*edits, new) for new in self._new_groups(outcome.stop.pod, size))
-            helping = (more for more in larger if self._helps(more, outcome))
-            if (better := next(helping, None)) is None:
-                break
-            edits = better
+            for new_group in self._new_groups(outcome.stop.pod, max_size):
+                if self._gets_further((*edits, new_group), outcome):
+                    edits = (*edits, new_group)
+                    break
+            else:
+                break  # no new group helps
         return edits
 
-    def _helps(self, edits: Edits, without: Outcome) -> bool:
-        quick = self.outcomes.at_best(edits, self.pod)
-        return _progress(quick or without) > _progress(without) < self._progress(edits)
+    def _gets_further(self, edits: Edits, earlier: Outcome) -> bool:
+        """Return whether the workload gets further with the edits than in the earlier outcome."""
+        quick_outcome = self.outcomes.at_best(edits, self.pod)
+        if quick_outcome is None or _progress(quick_outcome) <= _progress(earlier):
+            return False
+        return self._progress_with(edits) > _progress(earlier)
 
-    def _new_groups(self, key: str, size: int) -> Iterator[NodeGroupEdit]:
+    def _new_groups(self, pod_key: str, max_size: int) -> Iterator[NodeGroupEdit]:
+        """Yield new groups for a pod, which differ from an existing pool only in zone or size."""
         cluster = self.outcomes.cluster
-        pod = cluster.waiting.get(key) or cluster.view(self.pod)
+        pod = cluster.waiting.get(pod_key) or cluster.view(self.pod)
         target_pools = TargetPools(pod.pod, cluster)
+        # Each `node` is an edit that adds a changed copy of the existing node `node.like`.
         for node in islice(node_copy_edits(pod, target_pools), _MAX_NEW_GROUPS * 2):
             pool = target_pools.all_pools.by_node[node.like]
-            labels = dict(node.labels)
-            is_new = labels.pop(ZONE, None) not in (None, *pool.zones) or node.room
-            if is_new and pool.autoscaler == CLUSTER_AUTOSCALER and not (labels or node.untainted):
-                zone = dict(node.labels).get(ZONE) or cluster.nodes[node.like].labels.get(ZONE)
-                in_zone = node.for_zone(zone) if zone and pool.zones[1:] else node
-                yield AddNodeGroup(pool.name, 0, size, in_zone)
+            other_labels = dict(node.labels)
+            zone = other_labels.pop(ZONE, None)
+            is_in_new_zone = zone is not None and zone not in pool.zones
+            is_larger = bool(node.room)
+            if not (is_in_new_zone or is_larger) or other_labels or node.untainted:
+                continue
+            if pool.autoscaler != CLUSTER_AUTOSCALER:
+                continue
+            zone = zone or cluster.nodes[node.like].labels.get(ZONE)
+            new_node = node.for_zone(zone) if zone and len(pool.zones) > 1 else node
+            yield AddNodeGroup(pool.name, 0, max_size, new_node)
 
 
 def _progress(outcome: Outcome) -> tuple[int, ...]:
+    """Return a key that is greater the further a workload gets."""
     return outcome.reaches_goal, outcome.placed, outcome.ready

@@ -1,4 +1,10 @@
-"""Let an autoscaler add a node: raise the limit of a pool, widen it, or tolerate its taints."""
+"""Proposes the fixes with which Cluster Autoscaler or Karpenter adds a node for a Pending pod.
+
+A fix raises the limit of a node pool, widens the pool's requirements, or lets the pod tolerate the
+pool's taints. The `Incident` is the workload in trouble, with the fixes that other remedies have
+found so far. `evidence.scale_up` is what the autoscaler would do, according to a replay or to its
+own events.
+"""
 
 from collections.abc import Iterator
 from typing import Final
@@ -24,29 +30,32 @@ from kschedx.replay.autoscalers.scale_up import Obstacle
 
 
 def _propose(incident: Incident) -> Iterator[Proposal]:
-    found = incident.investigation
-    if found is None:
+    investigation = incident.investigation
+    if investigation is None:
         return
-    evidence = found.evidence
+    evidence = investigation.evidence
     for fix in _pool_changes(incident, evidence):
         tested = incident.tested(replace(fix, repairs_cause=True))
         yield _with_room_to_roll(tested, incident)
     yield from _toleration_for_pool(incident, evidence)
-    steps = node_group_steps(evidence, proposals_for(found).proposer)
+    steps = node_group_steps(evidence, proposals_for(investigation).proposer)
     yield from map(Candidate.of_manual_step, steps)
-    yield from _reported_maximum(incident, found)
+    yield from _raise_reported_maximum(incident, investigation)
 
 
-def _reported_maximum(incident: Incident, found: Investigation) -> Iterator[Proposal]:
-    """Yield the step that raises a maximum which only an event reports, if a new node helps."""
-    evidence = found.evidence
-    scale_up = found.evidence.scale_up
+def _raise_reported_maximum(incident: Incident, investigation: Investigation) -> Iterator[Proposal]:
+    """Yield a manual step that raises a pool's maximum, if only an event reports that maximum.
+
+    The step needs an earlier fix which shows that more nodes like the existing ones are enough.
+    """
+    evidence = investigation.evidence
+    scale_up = evidence.scale_up
     if scale_up is None or scale_up.event is None or not is_at_maximum_size(scale_up):
         return
-    if isinstance(found.diagnosis, AutoscalerHeldBack):  # that has the step
-        return
-    if not found.diagnosis.autoscaler_clause(evidence):
-        return
+    if isinstance(investigation.diagnosis, AutoscalerHeldBack):
+        return  # that diagnosis proposes the step itself
+    if not investigation.diagnosis.autoscaler_clause(evidence):
+        return  # the answer does not mention the autoscaler
     for fix in incident.fixes:
         edit = fix.edits[0]
         is_enough = fix.complete and len(fix.edits) == 1
@@ -56,34 +65,36 @@ def _reported_maximum(incident: Incident, found: Investigation) -> Iterator[Prop
 
 
 def _pool_changes(incident: Incident, evidence: Evidence) -> Iterator[Candidate]:
+    """Yield the changes of pools, before their outcome for the workload is simulated."""
     if incident.is_tested_with_change:
         return  # `new_nodes` sizes the pools for all pods that the change goes on to create
     if not incident.is_foreseen:
-        for of_pool in pool_fixes(evidence).values():
-            yield from of_pool.items
+        for fixes_of_pool in pool_fixes(evidence).values():
+            yield from fixes_of_pool.items
     elif incident.outcomes and (autoscaling := incident.outcomes.control_plane.autoscaling):
         cluster = incident.cluster_with_all_pods
         yield from node_pool_fixes(evidence.pod, cluster, autoscaling.of(cluster)).items
 
 
 def _with_room_to_roll(fix: Candidate, incident: Incident) -> Candidate:
-    """Raise a pool's limit for one more pod, if the next rollout needs that."""
-    edits = tuple(edit.for_more(1) for edit in fix.edits)
-    if not (fix.outcome and fix.outcome.next_rollout) or edits == fix.edits:
+    """Raise a pool's limit for one more pod, if the next rollout would otherwise get stuck."""
+    larger_edits = tuple(edit.for_more(1) for edit in fix.edits)
+    # `next_rollout` is what stops the next rollout, and is None if nothing does.
+    if not (fix.outcome and fix.outcome.next_rollout) or larger_edits == fix.edits:
         return fix
-    higher = incident.tested(replace(fix, edits=edits, steps=()))
-    is_better = higher.complete and higher.outcome and not higher.outcome.next_rollout
-    return higher.with_rows(FOR_NEXT_ROLLOUT) if is_better else fix
+    larger_fix = incident.tested(replace(fix, edits=larger_edits, steps=()))
+    is_better = larger_fix.complete and larger_fix.outcome and not larger_fix.outcome.next_rollout
+    return larger_fix.with_rows(FOR_NEXT_ROLLOUT) if is_better else fix
 
 
 def _toleration_for_pool(incident: Incident, evidence: Evidence) -> Iterator[Proposal]:
-    """Yield the toleration that gets the pod no node now, but one from the autoscaler."""
+    """Yield a toleration with which no present node fits the pod, but the autoscaler adds one."""
     if evidence.scale_up is None or not (evidence.autoscaler or incident.is_foreseen):
         return
     for fix in incident.fixes:
         is_correction = fix.complete and fix.edits[0].corrects
         if not fix.harm and (is_correction or fix.codes == (AddToleration.code,)):
-            return
+            return  # an earlier fix already corrects a typo, or adds a toleration
 
     tolerations = pool_tolerations(evidence.scale_up.forecast, evidence.cluster)
     edits = next(filter(incident.review.allows, tolerations), None)
@@ -94,13 +105,20 @@ def _toleration_for_pool(incident: Incident, evidence: Evidence) -> Iterator[Pro
 
 
 def with_note_on_pool(fix: Candidate, scale_up: ScaleUpReport | None) -> Candidate:
-    """Return a fix that adds nodes in the terms of the autoscaler that may manage their pool."""
+    """Adapt a fix that adds nodes to the autoscaler that may manage their pool.
+
+    If the autoscaler would not add the nodes by itself, the fix raises the pool's minimum. If an
+    event suggests that the pool is at its limit, the fix gets a note. Other fixes are unchanged.
+    """
     if scale_up is None or AddNode.code not in fix.codes:
         return fix
-    # A maximum that helps is a fix of its own, unless only an event tells of the limit.
-    declines = scale_up.adds is False and not scale_up.event
-    if declines and scale_up.obstacle in (None, Obstacle.LIMIT):
-        edits = (replace(e, by_minimum=True) if isinstance(e, AddNode) else e for e in fix.edits)
+    # If a higher maximum helps, that is a separate fix, unless only an event tells of the limit.
+    adds_no_node = scale_up.adds is False and not scale_up.event
+    if adds_no_node and scale_up.obstacle in (None, Obstacle.LIMIT):
+        edits = (
+            replace(edit, by_minimum=True) if isinstance(edit, AddNode) else edit
+            for edit in fix.edits
+        )
         fix = replace(fix, edits=tuple(edits))
     if scale_up.event and scale_up.event.may_be_limit and fix.codes[0] == AddNode.code:
         note = f"if {scale_up.autoscaler} manages that pool, raise its maximum by as many instead"

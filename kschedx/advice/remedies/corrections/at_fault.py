@@ -1,7 +1,13 @@
-"""AtFault: the objects and fields that the facts of a risk or a doubt point at."""
+"""Guesses which objects and fields of the user's change are behind one of its issues.
+
+An issue is a risk or a doubt that the assessment of the change has found. For example, if a rollout
+is stuck because its pod matches no node, the fields at fault include `nodeSelector`. This is only a
+hint that tells the search for corrections where to look first. A simulation without the field is
+the proof.
+"""
 
 from collections.abc import Iterator, Mapping
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from kschedx.advice.remedies.corrections.change_parts import ChangePart
 from kschedx.base.record import Record, cached_property
@@ -16,88 +22,128 @@ from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.start_obstacles import StartObstacle
 from kschedx.model.snapshot.files.field_path import Where
 
+if TYPE_CHECKING:
+    from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
+
 RETENTION_POLICY: Final = "persistentVolumeClaimRetentionPolicy"
 
 
 class AtFault(Record, dict=True):
-    """Where to look first for the cause of an issue. Only a trial proves it."""
+    """The objects and fields in which to look first for the cause of an issue."""
 
     issue: Issue
     result: ChangeResult
+    """The assessment of the change that has the issue."""
 
     @cached_property
     def start_obstacles(self) -> list[StartObstacle]:
-        """What keeps its new pods from starting. A stuck command may wait for any pod."""
+        """What keeps the pods of the issue's workloads from starting, such as a missing Secret."""
         world = self.result.worst.world
-        own = {Owner(*name.parts) for name in self.issue.objects}
-        is_any = not own and self.issue.code is RiskCode.STUCK
-        pods = {event.pod.uid for event in world.events if is_any or event.workload in own}
-        return [obstacle for uid, obstacle in world.cannot_start.items() if uid in pods]
+        owners = {Owner(*name.parts) for name in self.issue.objects}
+        # A stuck command that names no workload may wait for any pod.
+        concerns_all_pods = not owners and self.issue.code is RiskCode.STUCK
+        pod_uids = {
+            event.pod.uid for event in world.events if concerns_all_pods or event.workload in owners
+        }
+        return [obstacle for uid, obstacle in world.cannot_start.items() if uid in pod_uids]
 
     @cached_property
     def is_forbidden(self) -> bool:
         """Whether Pod Security refuses the new pods of the workload at risk."""
-        rollouts = (each for each in self.result.rollouts if each.name in self.issue.objects)
-        refusals = (refusal for each in rollouts for refusal in each.stuck.run.refusals)
-        return any(isinstance(refusal, SecurityRefusal) for refusal in refusals)
+        return any(
+            isinstance(refusal, SecurityRefusal)
+            for stuck in self._rollouts_at_risk()
+            for refusal in stuck.run.refusals
+        )
 
     @cached_property
     def names(self) -> set[str]:
-        """The names of the objects that are harmed or refused, and of those that they lack."""
-        objects = [*self.issue.objects, *self._refused, *(each.object for each in self._fields)]
+        """The names of the objects that are harmed or refused, and of those that they lack.
+
+        The names have no kind or namespace.
+        """
+        objects = [
+            *self.issue.objects,
+            *self._refused_objects,
+            *(field.object for field in self._suspect_fields),
+        ]
         if self.issue.origin:
             objects.append(self.issue.origin.object)
-        steps = (step for each in self._fields for step in each.path)
-        lacking = {step.value for step in steps if isinstance(step, Where)}
+        # A `Where` selects an item of a list by a value, such as the name of a missing Secret.
+        steps = (step for field in self._suspect_fields for step in field.path)
+        names = {step.value for step in steps if isinstance(step, Where)}
         if self.issue.code is RiskCode.NO_RESTART and (restarts := self.result.restarts):
-            failing = (restarts.failing.get(Owner(*name.parts)) for name in self.issue.objects)
-            lacking.update(each.old.node for each in failing if each)
-        return lacking.union(each.name for each in objects if each)
+            # A pod that could not be replaced also points at its present node.
+            failures = (restarts.failing.get(Owner(*name.parts)) for name in self.issue.objects)
+            names.update(failure.old.node for failure in failures if failure)
+        return names.union(address.name for address in objects if address)
 
     def has_object(self, name: ObjectName) -> bool:
+        """Return whether an object of this name is involved in the issue."""
         return name.name in self.names
 
     def has_part(self, part: ChangePart) -> bool:
-        """Return whether a part writes a field at fault, or another object that is involved."""
+        """Return whether a part of the change writes a field at fault, or an involved object.
+
+        In the harmed or refused object itself, only the fields at fault count.
+        """
         if RETENTION_POLICY in part.path:
             return self.issue.code is RiskCode.DATA_LOSS
         if not self.has_object(part.name):
             return False
-        if part.name not in (*self.issue.objects, *self._refused):
+        if part.name not in (*self.issue.objects, *self._refused_objects):
             return True
         return any(self._has_field(part.name, path) for path, _ in leaves_in(part.new, part.path))
 
     def leaves(self, manifests: Mapping[ObjectName, Any]) -> Iterator[tuple[Path, Any]]:
-        """Yield the fields at fault that the manifests have, with their values."""
+        """Yield the path and the value of each field at fault that the manifests have."""
         for name in filter(self.has_object, manifests):
-            yield from (e for e in leaves_in(manifests[name]) if self._has_field(name, e[0]))
+            for path, value in leaves_in(manifests[name]):
+                if self._has_field(name, path):
+                    yield path, value
 
     def _has_field(self, name: ObjectName, path: Path) -> bool:
-        keys = _keys(path)
-        faulty = (_keys(path) for each in self._fields for path in each.paths_in(name.kind))
-        return any(keys[: len(each)] == each for each in faulty)
+        """Return whether `path` in the object `name` is a field at fault, or is inside one."""
+        keys = _mapping_keys(path)
+        for field in self._suspect_fields:
+            for faulty_path in field.paths_in(name.kind):
+                faulty_keys = _mapping_keys(faulty_path)
+                if keys[: len(faulty_keys)] == faulty_keys:
+                    return True
+        return False
 
     @property
-    def _refused(self) -> list[ObjectName]:
+    def _refused_objects(self) -> list[ObjectName]:
         return [name for name, _ in self.issue.refused] if isinstance(self.issue, Risk) else []
 
+    def _rollouts_at_risk(self) -> Iterator["StuckRollout"]:
+        for rollout in self.result.rollouts:
+            if rollout.name in self.issue.objects:
+                yield rollout.stuck
+
     @cached_property
-    def _fields(self) -> list[SuspectField]:
-        issue = self.issue
-        if issue.origin and issue.origin.suspects:
-            # Every stuck rollout suspects its strategy.
-            return [each for each in issue.origin.suspects if each not in suspects.STRATEGY]
-        fields = [field for each in self.start_obstacles for field in suspects.of_obstacle(each)]
-        for write in (each for c in self.result.commands for each in c.end.request.refused):
-            if write.name in self._refused:
-                fields += suspects.of_invalid(write.refusals[0])
-        for stuck in (each.stuck for each in self.result.rollouts if each.name in issue.objects):
-            fields += (field for each in stuck.run.refusals for field in suspects.of_refusal(each))
+    def _suspect_fields(self) -> list[SuspectField]:
+        """The fields that may cause the issue, whether or not the change writes them."""
+        origin = self.issue.origin
+        if origin and origin.suspects:
+            # Every stuck rollout suspects its strategy, so that tells nothing.
+            return [field for field in origin.suspects if field not in suspects.STRATEGY]
+
+        fields: list[SuspectField] = []
+        for obstacle in self.start_obstacles:
+            fields += suspects.of_obstacle(obstacle)
+        for command in self.result.commands:
+            for write in command.end.request.refused:
+                if write.name in self._refused_objects:
+                    fields += suspects.of_invalid(write.refusals[0])
+        for stuck in self._rollouts_at_risk():
+            for refusal in stuck.run.refusals:
+                fields += suspects.of_refusal(refusal)
             if stuck.pending:
                 fields += suspects.of_diagnosis(stuck.pending.diagnosis, stuck.pending.evidence)
         return fields
 
 
-def _keys(path: tuple[object, ...]) -> list[str]:
+def _mapping_keys(path: tuple[object, ...]) -> list[str]:
     """Return a path without the steps that choose an item of a list."""
     return [step for step in path if isinstance(step, str) and not is_item(step)]

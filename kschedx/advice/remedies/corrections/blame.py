@@ -1,4 +1,10 @@
-"""Finds the smallest part of a change without which a risk is gone, by taking parts back."""
+"""Finds the smallest part of the user's change that causes one of its risks.
+
+For example, a change sets a new image and a new nodeSelector, and its rollout gets stuck. The
+search assesses the change again without the selector, sees that the risk is gone, and blames that
+field. A `ChangePart` is a changed field, or a whole write or deletion. An `Issue` is a risk or a
+doubt that the assessment has found.
+"""
 
 from bisect import bisect_left
 from collections.abc import Callable, Iterable, Sequence
@@ -30,13 +36,23 @@ LASTING: Final = (
     RiskCode.EMPTY_CLAIM,
     RiskCode.NO_RESTART,
 )
-"""The risks for which a part of the change is sought. The others pass, or are meant."""
+"""The risks for which a part to blame is sought. The others are temporary or intended."""
 _MAX_CHILDREN: Final = 4
-_MOUNTS: Final = frozenset({"volumeMounts", "volumeDevices"})
-_TEMPLATE: Final = ("spec", "template")
-_RESTARTED_AT: Final = (*_TEMPLATE, "metadata", "annotations", "kubectl.kubernetes.io/restartedAt")
+"""How many fields of an added mapping are tested, to see whether one alone is to blame."""
+_MOUNT_FIELDS: Final = frozenset({"volumeMounts", "volumeDevices"})
+_TEMPLATE_PATH: Final = ("spec", "template")
+_RESTARTED_AT: Final = (
+    *_TEMPLATE_PATH,
+    "metadata",
+    "annotations",
+    "kubectl.kubernetes.io/restartedAt",
+)
+"""The path of the annotation with which `kubectl rollout restart` starts a rollout."""
 Reassess = Callable[[Sequence[FieldCorrection], bool], ChangeResult]
-"""A function that assesses a change with corrections: in all orders of events, or else in one."""
+"""A function that assesses the change with some corrections.
+
+If its second argument is true, it simulates all orders of events, and otherwise only one.
+"""
 
 
 class CorrectableChange(Record, dict=True):
@@ -46,7 +62,9 @@ class CorrectableChange(Record, dict=True):
     parts: Sequence[ChangePart]
     reassess: Reassess
     trials: dict[str, ChangeResult] = field(default_factory=dict)
+    """The cache of `trial`."""
     names_by_part: dict[object, list[NamingField]] = field(default_factory=dict)
+    """The cache of `wrong_names`, which is called for every part once for each issue."""
 
     @property
     def after(self) -> Snapshot:
@@ -55,27 +73,38 @@ class CorrectableChange(Record, dict=True):
 
     @cached_property
     def _work_of_trial(self) -> int:
-        """The work of sending all requests again. That of a large one grows with its fields."""
+        """The units of work to charge for one reassessment, which sends all requests again."""
         writes = {part.name: part.write for part in self.parts}.values()
-        sizes = (len(list(leaves_in(each.after))) if each.new else 0 for each in writes)
-        return sum(max(Units.FIX_TRIED, Units.FIELD_CHECKED * size) for size in sizes)
+        work = 0
+        for write in writes:
+            field_count = len(list(leaves_in(write.after))) if write.new else 0
+            work += max(Units.FIX_TRIED, Units.FIELD_CHECKED * field_count)
+        return work
 
     def wrong_names(self, part: ChangePart) -> list[NamingField]:
-        """Return the new values of a part that name nothing. Each issue asks for all parts."""
+        """Return the part's new values that should name something in the cluster, but do not."""
         key = id(part.write), part.path
         if key not in self.names_by_part:
             self.names_by_part[key] = list(part.wrong_names(self.after))
         return self.names_by_part[key]
 
     def with_mounts(self, parts: Iterable[ChangePart]) -> list[ChangePart]:
-        """Add the changed mounts to changed volumes. The API server refuses a mount without one."""
+        """Return the parts, and the changed mounts of each object whose volumes are among them.
+
+        They must be taken back together, as the API server refuses a mount without its volume.
+        """
         parts = list(parts)
-        with_volumes = {part.name for part in parts if "volumes" in part.path}
-        known = {part.key for part in parts}
-        mounts = (part for part in self.parts if not _MOUNTS.isdisjoint(part.path))
-        return [*parts, *(p for p in mounts if p.name in with_volumes and p.key not in known)]
+        objects_with_volumes = {part.name for part in parts if "volumes" in part.path}
+        included = {part.key for part in parts}
+        for part in self.parts:
+            is_mount = not _MOUNT_FIELDS.isdisjoint(part.path)
+            if is_mount and part.name in objects_with_volumes and part.key not in included:
+                parts.append(part)
+        return parts
 
     def trial(self, corrections: Sequence[FieldCorrection], *, in_all_orders: bool) -> ChangeResult:
+        """Assess the change with these corrections. The result is cached."""
+        # A correction's repr hides its value, so the key has to add that.
         key = repr((in_all_orders, [(each, each.value) for each in corrections]))
         if key not in self.trials:
             charge_ahead(self._work_of_trial)
@@ -95,107 +124,143 @@ class Blame(Record, dict=True):
 
     @cached_property
     def suspects(self) -> list[ChangePart]:
-        """The parts that can reach what is harmed, the most likely first."""
-        return sorted(filter(self._can_reach, self.change.parts), key=self._rank)
+        """The parts of the change that could cause the issue, the most likely first."""
+        return sorted(filter(self._could_cause_issue, self.change.parts), key=self._rank)
 
-    def _can_reach(self, part: ChangePart) -> bool:
+    def _could_cause_issue(self, part: ChangePart) -> bool:
+        """Return whether the part can affect the objects at risk at all. Nothing is simulated."""
         issue = self.issue
         write = part.write
-        if is_about_request(issue):
+        if is_about_request(issue):  # a write is refused, or one of its fields is dropped
             return bool(write.mistakes) and self.at_fault.has_object(part.name)
         if issue.code is RiskCode.NO_ENDPOINTS:
-            is_of_match = not {"labels", "ports", "selector"}.isdisjoint(part.path)
-            return is_of_match and self.at_fault.has_object(part.name)
+            links_service_to_pods = not {"labels", "ports", "selector"}.isdisjoint(part.path)
+            return links_service_to_pods and self.at_fault.has_object(part.name)
         if part.path and part.treatment is Treatment.INERT:
             return False
-        if part.name in issue.objects:  # if the workload itself goes, that needs no search
+        if part.name in issue.objects:
+            # The write or deletion of the harmed workload as a whole is too obvious to blame.
             return bool(part.path) or not isinstance(write.old or write.new, Workload | Pod)
-        role = role_of(write.named.kind, part.name.name) if write.named else KindRole.SIMULATED
-        namespaces = {"", *(name.namespace for name in issue.objects)}
-        takes_room = isinstance(write.new, Workload) and part.treatment is Treatment.SIMULATED
-        is_near = part.name.namespace in namespaces or not issue.objects
         if isinstance(write.new, Workload) and issue.code is not RiskCode.DATA_LOSS:
-            return takes_room
-        return is_near and role in (KindRole.SIMULATED, KindRole.REFERRED_TO)
+            # Another workload can take the room, whatever its namespace.
+            return part.treatment is Treatment.SIMULATED
+
+        role = role_of(write.named.kind, part.name.name) if write.named else KindRole.SIMULATED
+        # Objects without a namespace, such as nodes, can affect every workload.
+        namespaces = {"", *(name.namespace for name in issue.objects)}
+        is_in_scope = part.name.namespace in namespaces or not issue.objects
+        return is_in_scope and role in (KindRole.SIMULATED, KindRole.REFERRED_TO)
 
     def _rank(self, part: ChangePart) -> tuple[bool, ...]:
-        is_own = part.name in self.issue.objects
+        """Return a sort key that puts the likeliest causes of the issue first."""
+        is_in_harmed_object = part.name in self.issue.objects
+        deletes_involved_object = part.is_deletion and self.at_fault.has_object(part.name)
+        has_wrong_name = is_in_harmed_object and part.path and self.change.wrong_names(part)
         return (
-            not (part.is_deletion and self.at_fault.has_object(part.name)),
-            not (is_own and part.path and self.change.wrong_names(part)),
+            not deletes_involved_object,
+            not has_wrong_name,
             not self.at_fault.has_part(part),
-            not (is_own or part.is_deletion),
+            not (is_in_harmed_object or part.is_deletion),
             part.treatment is not Treatment.SIMULATED,
             isinstance(part.write.old, Node),
         )
 
     def helps(self, corrections: Sequence[FieldCorrection]) -> bool:
-        """Return whether the issue is gone with these corrections, in an order that has it."""
-        is_in_any_order = isinstance(self.issue, Doubt) or self.issue.is_certain
-        trial = self.change.trial(corrections, in_all_orders=not is_in_any_order)
+        """Return whether the issue is gone if the change is made with these corrections."""
+        # For an issue that occurs in every order of events, simulating one order is enough.
+        occurs_in_every_order = isinstance(self.issue, Doubt) or self.issue.is_certain
+        trial = self.change.trial(corrections, in_all_orders=not occurs_in_every_order)
         return is_gone(self.issue, self.change.result.assessment, trial.assessment)
 
-    def _helps_without(self, parts: Iterable[ChangePart]) -> bool:
+    def _is_gone_without(self, parts: Iterable[ChangePart]) -> bool:
+        return self.helps(self._corrections_that_undo(parts))
+
+    def _corrections_that_undo(self, parts: Iterable[ChangePart]) -> list[FieldCorrection]:
         parts = self.change.with_mounts(parts)
-        return self.helps([each for part in parts for each in part.taken_back()])
+        return [correction for part in parts for correction in part.taken_back()]
 
     def is_stuck_with_restart(self, parts: Sequence[ChangePart]) -> bool:
-        """Return whether parts of a template only start a rollout, and a restart is stuck too."""
-        own = [p for p in parts if p.name in self.issue.objects and p.path[:2] == _TEMPLATE]
-        if self.issue.code is not RiskCode.STUCK or len(own) < len(parts):
+        """Return whether the parts only start a rollout that would get stuck in any case.
+
+        Taking back every change of a pod template removes the rollout, and so seems to help. To
+        tell that from a real cause, the parts are replaced by a plain restart.
+        """
+        are_all_in_template = all(
+            part.name in self.issue.objects and part.path[:2] == _TEMPLATE_PATH for part in parts
+        )
+        if self.issue.code is not RiskCode.STUCK or not are_all_in_template:
             return False
-        restart = FieldCorrection(own[0].name, own[0].line, _RESTARTED_AT, "2000-01-01T00:00:00Z")
-        back = [each for part in self.change.with_mounts(own) for each in part.taken_back()]
-        return not self.helps([*back, restart])
+        first = parts[0]
+        restart = FieldCorrection(first.name, first.line, _RESTARTED_AT, "2000-01-01T00:00:00Z")
+        return not self.helps([*self._corrections_that_undo(parts), restart])
 
     def parts(self, suspects: Sequence[ChangePart]) -> list[ChangePart]:
-        """Return the fewest of the suspects without which it is gone; none if it stays."""
-        rest = [part for part in suspects if part.is_old_known]
-        if not rest:
-            return []
-        if self._helps_without(rest[:1]):
-            return [self._narrowed(rest[0])]
-        if not self._helps_without(rest):
-            return []
-        needed: list[ChangePart] = []
-        while rest and not (needed and self._helps_without(needed)):
-            ends = range(len(rest) - 1)
-            last = bisect_left(ends, 1, key=lambda n: self._helps_without(needed + rest[: n + 1]))
-            needed.append(rest[last])
-            del rest[last:]
-        return needed[::-1] if needed[1:] else [self._narrowed(needed[0])]
+        """Return the few suspects that must be taken back so that the issue is gone.
 
-    def _narrowed(self, part: ChangePart) -> ChangePart:
+        `suspects` has the likeliest first. The result is empty if the issue stays even without all
+        of them.
+        """
+        remaining = [part for part in suspects if part.is_old_known]
+        if not remaining:
+            return []
+        if self._is_gone_without([remaining[0]]):
+            return [self._narrow_down(remaining[0])]
+        if not self._is_gone_without(remaining):
+            return []
+
+        # Each round finds, by binary search, the shortest prefix of `remaining` that helps together
+        # with `needed`. The last part of that prefix is needed, and the parts after it are not.
+        needed: list[ChangePart] = []
+        while remaining and not (needed and self._is_gone_without(needed)):
+            last = bisect_left(
+                range(len(remaining) - 1),
+                x=True,
+                key=lambda index: self._is_gone_without(needed + remaining[: index + 1]),
+            )
+            needed.append(remaining[last])
+            del remaining[last:]
+        if len(needed) == 1:
+            return [self._narrow_down(needed[0])]
+        return list(reversed(needed))
+
+    def _narrow_down(self, part: ChangePart) -> ChangePart:
+        """Return the innermost field of a blamed part that is to blame by itself, or the part."""
         children = sorted(part.children(), key=self._rank)
         if len(children) == 1:
-            return self._narrowed(children[0])
-        alone = (each for each in children[:_MAX_CHILDREN] if self._helps_without([each]))
-        return self._narrowed(child) if (child := next(alone, None)) else part
+            return self._narrow_down(children[0])
+        for child in children[:_MAX_CHILDREN]:
+            if self._is_gone_without([child]):
+                return self._narrow_down(child)
+        return part
 
 
 def is_gone(issue: Issue, before: Assessment, after: Assessment) -> bool:
-    """Return whether a trial lacks an issue, and has no new refusal or unknown in its place."""
-    known = {each.key for each in before.issues}
+    """Return whether the assessment `after` a correction no longer has the issue.
+
+    It does not count if the corrected change is refused instead, or can no longer be simulated.
+    """
+    earlier_keys = {earlier.key for earlier in before.issues}
     for other in after.issues:
-        is_new = other.key not in known
+        is_new = other.key not in earlier_keys
         if is_new and other.code in (DoubtCode.NOT_SIMULATED, RiskCode.REFUSED):
             return False
-        # A drain that goes on may show a loss that its stop has hidden.
-        is_next_harm = is_new and (issue.code, other.code) == (RiskCode.STUCK, RiskCode.LOSS)
-        if _is_like(issue, other) and not is_next_harm:
+        # A drain that is no longer stuck may reveal a loss that it did not get to before.
+        is_revealed_loss = is_new and issue.code is RiskCode.STUCK and other.code is RiskCode.LOSS
+        if _is_same_problem(issue, other) and not is_revealed_loss:
             return False
     return True
 
 
-def _is_like(issue: Issue, other: Issue) -> bool:
+def _is_same_problem(issue: Issue, other: Issue) -> bool:
+    """Return whether `other` is the same issue, or one that would only take its place."""
     if isinstance(issue, Risk) and issue.refused:
         return isinstance(other, Risk) and not set(issue.refused).isdisjoint(other.refused)
     if other.key == issue.key:
         return True
     if issue.code is RiskCode.REFUSED:
         return False
-    is_about_same = not set(issue.objects).isdisjoint(other.objects)
-    is_about_same |= not (issue.objects or other.objects)
+    shares_object = not set(issue.objects).isdisjoint(other.objects)
+    has_same_subject = shares_object or not (issue.objects or other.objects)
     if issue.code in (RiskCode.DATA_LOSS, RiskCode.EMPTY_CLAIM) or isinstance(other, Doubt):
-        return is_about_same and other.code is issue.code
-    return is_about_same and other.code in LASTING and other.code is not RiskCode.EMPTY_CLAIM
+        return has_same_subject and other.code is issue.code
+    return has_same_subject and other.code in LASTING and other.code is not RiskCode.EMPTY_CLAIM

@@ -1,4 +1,10 @@
-"""The parts of a change that can be taken back one by one: fields, writes and deletions."""
+"""Splits the user's change into parts that can be taken back one by one.
+
+A part is one changed field, or a whole write or deletion. For example, an apply that changes a
+Deployment's image and its nodeSelector has two parts. The search for what causes a risk assesses
+the change again without some of its parts. A `Write` is one request to the API server, with the
+object before and after it.
+"""
 
 import json
 import re
@@ -26,9 +32,9 @@ from kschedx.replay.apiserver.fields import with_other_quotes
 from kschedx.replay.apiserver.named import kind_in
 from kschedx.replay.apiserver.write import Write, schema_in
 
-_MAX_VALUE: Final = 60
-_HEAD: Final = ("apiVersion", "kind")
-_OF_POD: Final = ("spec", "template", "spec")
+_MAX_VALUE_LENGTH: Final = 60
+"""A value with more characters than this is not quoted in a sentence."""
+_POD_SPEC_PATH: Final = ("spec", "template", "spec")
 
 
 class ChangePart(Record):
@@ -36,12 +42,14 @@ class ChangePart(Record):
 
     write: Write
     line: int = 0
+    """The line of the user's script that sends the request."""
     path: Path = ()
     old: Any = None
+    """The field's value before the change; None if the change adds the field."""
     is_old_known: bool = True
-    """False for the fields of an object that the input does not show in full."""
+    """False for the part that stands for the fields whose earlier values the input lacks."""
     renamed: FieldChange | None = None
-    """The key that the same mapping loses, and in whose place this one is."""
+    """The removed key of the same mapping, if this added key takes its place; otherwise None."""
 
     def __repr__(self) -> str:
         """Show no value, which may be secret."""
@@ -57,21 +65,28 @@ class ChangePart(Record):
 
     @property
     def new(self) -> Any:
+        """The field's value after the change; None if the change removes the field."""
         manifest = self.write.named and self.write.named.manifest
-        is_pruned = self.write.is_malformed or bool(_against_schema(self.write))
-        return field_at(manifest if manifest and is_pruned else self.write.after, self.path)
+        # What the server cannot read is missing from `after`, so only the manifest has it.
+        has_unreadable_fields = self.write.is_malformed or bool(_unreadable_fields(self.write))
+        document = manifest if manifest and has_unreadable_fields else self.write.after
+        return field_at(document, self.path)
 
     @property
     def requoted(self) -> Any:
-        """The new value with other quotes. A text keeps its spelling, such as yes or 1.10."""
-        other = with_other_quotes(self.new)
+        """The new value with its YAML quotes added or removed, such as "3" for 3; or None.
+
+        A value that gets quotes keeps its spelling in the file, such as "yes" or "1.10".
+        """
+        requoted = with_other_quotes(self.new)
         file = self.write.named and self.write.named.file
-        if not (file and isinstance(other, str)):
-            return other
-        found = documents(file.text, file.name, as_written=True)
-        value = field_at(next((e.value for e in found if e.line == file.line), None), self.path)
+        if not (file and isinstance(requoted, str)):
+            return requoted
+        all_documents = documents(file.text, file.name, as_written=True)
+        manifest = next((each.value for each in all_documents if each.line == file.line), None)
+        value = field_at(manifest, self.path)
         spelling = value.text if isinstance(value, Written) else value
-        return spelling if isinstance(spelling, str) else other
+        return spelling if isinstance(spelling, str) else requoted
 
     @property
     def is_deletion(self) -> bool:
@@ -83,7 +98,7 @@ class ChangePart(Record):
 
     @property
     def is_typo(self) -> bool:
-        """Whether the new value differs from the old one as by a slip of the hand."""
+        """Whether the new value looks like a misspelling of the old one."""
         old = self.old
         new = self.new
         return (
@@ -92,20 +107,22 @@ class ChangePart(Record):
 
     @property
     def field(self) -> str:
-        """The path for people. That of a pod template begins in the pod's spec."""
+        """The path as text for the user. In a pod template, it starts within the pod's spec."""
         return _field_name(self.path)
 
     @property
     def treatment(self) -> Treatment:
-        of_kind = Treatment.SIMULATED if self.write.new else Treatment.ASSUMED
-        return treatment_at(schema_in(self.write.after or {}), self.path, of_kind)
+        """What the assessment makes of this field, such as whether its effect is simulated."""
+        default = Treatment.SIMULATED if self.write.new else Treatment.ASSUMED
+        return treatment_at(schema_in(self.write.after or {}), self.path, default)
 
     def shown(self, value: Any) -> str:
         """Return a value of this field as short text; empty if it is long or may be secret."""
         text = value if isinstance(value, str) else json.dumps(value, default=str)
-        return text if self.may_show(value) and 0 < len(text) <= _MAX_VALUE else ""
+        return text if self.may_show(value) and 0 < len(text) <= _MAX_VALUE_LENGTH else ""
 
     def may_show(self, value: Any) -> bool:
+        """Return whether a value of this field can be printed, as nothing in it may be secret."""
         named = self.write.named
         if self.write.is_malformed and isinstance(self.new, bool) and not (named and named.file):
             return False  # it is not known whether the user wrote true, yes or on
@@ -113,33 +130,41 @@ class ChangePart(Record):
         return all(is_public(document, *leaf) for leaf in leaves_in(value, self.path))
 
     def taken_back(self) -> tuple[FieldCorrection, ...]:
-        back = FieldCorrection(self.name, self.line, self.path, self.old)
+        """Return the corrections that undo this part. A renamed key also gets its old name back."""
+        restore = FieldCorrection(self.name, self.line, self.path, self.old)
         if self.renamed is None:
-            return (back,)
-        return replace(back, path=self.renamed.path, value=self.renamed.old), back
+            return (restore,)
+        return replace(restore, path=self.renamed.path, value=self.renamed.old), restore
 
     def children(self) -> list[Self]:
-        """Return the fields of an added mapping. One of them alone may be to blame."""
-        keys = self.new if isinstance(self.new, dict) and self.path and self.is_addition else ()
-        return [replace(self, path=(*self.path, key)) for key in keys]
+        """Return a part for each field of an added mapping. One of them alone may be to blame."""
+        new = self.new
+        if not (isinstance(new, dict) and self.path and self.is_addition):
+            return []
+        return [replace(self, path=(*self.path, key)) for key in new]
 
     def wrong_names(self, cluster: Snapshot) -> Iterator[NamingField]:
-        """Yield its new values that name nothing in a cluster."""
-        old = set(leaves_in(self.old, self.path))
-        for leaf in leaves_in(self.new, self.path):
-            found = NamingField(self.write.after, leaf[0], self.name.namespace, cluster)
-            if leaf not in old and found.names_nothing:
-                yield found
+        """Yield the part's new values that should name something in the cluster, but do not."""
+        old_leaves = set(leaves_in(self.old, self.path))
+        for path, value in leaves_in(self.new, self.path):
+            naming_field = NamingField(self.write.after, path, self.name.namespace, cluster)
+            if (path, value) not in old_leaves and naming_field.names_nothing:
+                yield naming_field
 
     def refused_fields(self) -> Iterator[tuple[Self, str]]:
-        """Yield its fields that the server refuses, each with a similar allowed word."""
-        refusals = [(path_of(each.path), each.why) for each in self.write.mistakes]
-        own = [(path, why) for path, why in refusals if path and _is_within(path, self.path)]
-        charge_ahead(Units.FIELD_PASSED * len(refusals) * (len(own) + 1))
-        for path, why in own:
-            value = (field := self.at(path)).new
-            words = set(re.findall(r"[A-Z][a-z]\w+|\b[A-Z]{3,}", why)) - {str(value)}
-            yield field, likely_intended_name(value, words) if isinstance(value, str) else ""
+        """Yield each field within this part that the server refuses, and the value likely meant.
+
+        That value is empty unless the server's message lists a similar one.
+        """
+        refusals = [(path_of(mistake.path), mistake.why) for mistake in self.write.mistakes]
+        in_part = [(path, why) for path, why in refusals if path and _is_within(path, self.path)]
+        charge_ahead(Units.FIELD_PASSED * len(refusals) * (len(in_part) + 1))
+        for path, why in in_part:
+            refused = self.at(path)
+            value = refused.new
+            # The allowed values are the message's capitalized words, such as Recreate or TCP.
+            allowed = set(re.findall(r"[A-Z][a-z]\w+|\b[A-Z]{3,}", why)) - {str(value)}
+            yield refused, likely_intended_name(value, allowed) if isinstance(value, str) else ""
 
     def at(self, path: Path) -> Self:
         """Return the part for a field within this one."""
@@ -148,25 +173,29 @@ class ChangePart(Record):
 
 
 def path_of(steps: Sequence[str | int]) -> Path:
-    """Return the steps of a refusal as a path."""
+    """Return a path in which each index of a list is text, such as "[0]" for 0."""
     return tuple(f"[{step}]" if isinstance(step, int) else step for step in steps)
 
 
 def _field_name(path: Path) -> str:
-    start = next((n for n in range(len(path)) if path[n:][:3] == _OF_POD), None)
-    return format_path(path if start is None else path[start + len(_OF_POD) :])
+    """Return the path as text, without the steps that lead to the spec of a pod template."""
+    for start in range(len(path)):
+        end = start + len(_POD_SPEC_PATH)
+        if path[start:end] == _POD_SPEC_PATH:
+            return format_path(path[end:])
+    return format_path(path)
 
 
 def is_public(document: Value, path: Path, value: Any) -> bool:
-    """Return whether a single value cannot be a secret. In a kind that is not read, any may be."""
-    if (
-        not isinstance(kind := kind_in(*(str(document.get(key)) for key in _HEAD)), Kind)
-        or kind.only
-    ):
+    """Return whether the single value at `path` in a manifest cannot be a secret."""
+    kind = kind_in(str(document.get("apiVersion")), str(document.get("kind")))
+    # Any value may be secret in a kind that kschedx does not read, or reads only for some names.
+    if not isinstance(kind, Kind) or kind.only:
         return False
     treatment = treatment_at(schema_in(document), path, Treatment.ASSUMED)
-    is_plain = path[-3:-2] == ("ports",) or path[-2:] == ("emptyDir", "medium")
-    return treatment is Treatment.SIMULATED or is_plain or may_show(_field_name(path), value)
+    is_field_of_port = path[-3:-2] == ("ports",)  # as in ("ports", "[0]", "name")
+    is_harmless = is_field_of_port or path[-2:] == ("emptyDir", "medium")
+    return treatment is Treatment.SIMULATED or is_harmless or may_show(_field_name(path), value)
 
 
 def parts_of(write: Write, line: int = 0) -> list[ChangePart]:
@@ -174,31 +203,43 @@ def parts_of(write: Write, line: int = 0) -> list[ChangePart]:
     whole = ChangePart(write, line)
     with Allowance(SearchKind.BLAME):
         return _split(whole)
+    # An `Allowance` ends its block early, and without an error, once its work is used up.
     return [whole]
 
 
 def _split(whole: ChangePart) -> list[ChangePart]:
-    """Return the fields of a request. A new object and a deletion stay whole."""
+    """Return a part for each changed field of a request. A new object and a deletion stay whole."""
     write = whole.write
-    unread = [replace(whole, path=path_of(each.path)) for each in _against_schema(write)]
-    charge_ahead(Units.FIELD_PASSED * len(unread) ** 2)
+    unreadable = [
+        replace(whole, path=path_of(invalid.path)) for invalid in _unreadable_fields(write)
+    ]
+    charge_ahead(Units.FIELD_PASSED * len(unreadable) ** 2)
     if write.is_unchanged:
-        return unread
+        return unreadable
     if write.is_deletion or write.before is None or write.after is None:
-        return [whole, *unread]
-    charge_ahead(Units.FIELD_PASSED * sum(len(e.path) for e in write.changes) * len(write.changes))
-    paths = dict.fromkeys(_unit_of(change, write) for change in write.changes)
-    parts = [replace(whole, path=path, old=_old_value(path, write)) for path in paths]
-    unseen = [] if write.is_compared else [replace(whole, is_old_known=False)]
-    return [*_with_renamed_keys(parts), *unseen, *(e for e in unread if e.path not in paths)]
+        return [whole, *unreadable]
+
+    step_count = sum(len(change.path) for change in write.changes)
+    charge_ahead(Units.FIELD_PASSED * step_count * len(write.changes))
+    paths = dict.fromkeys(_path_of_part(change, write) for change in write.changes)
+    changed = [replace(whole, path=path, old=_old_value(path, write)) for path in paths]
+    parts = _with_renamed_keys(changed)
+    if not write.is_compared:
+        # The request may also change fields whose earlier values are not known.
+        parts.append(replace(whole, is_old_known=False))
+    parts += [part for part in unreadable if part.path not in paths]
+    return parts
 
 
-def _against_schema(write: Write) -> list[InvalidField]:
-    """Return the refused fields that the server cannot read, and that so are in no comparison."""
+def _unreadable_fields(write: Write) -> list[InvalidField]:
+    """Return the fields that do not fit the schema: unknown, misplaced, mistyped or superfluous.
+
+    The server cannot read them, so they do not appear among `write.changes`.
+    """
     return [
-        each
-        for each in write.mistakes
-        if each.meant or each.is_superfluous or each.fault is ValidationFault.UNKNOWN_FIELD
+        mistake
+        for mistake in write.mistakes
+        if mistake.meant or mistake.is_superfluous or mistake.fault is ValidationFault.UNKNOWN_FIELD
     ]
 
 
@@ -212,7 +253,7 @@ def script_parts(run: SimulatedScript) -> list[ChangePart]:
     ]
 
 
-def _below(path: Path, write: Write) -> list[FieldChange]:
+def _changes_within(path: Path, write: Write) -> list[FieldChange]:
     return [each for each in write.changes if _is_within(each.path, path)]
 
 
@@ -220,43 +261,58 @@ def _is_within(path: Path, outer: Path) -> bool:
     return path[: len(outer)] == outer
 
 
-def _unit_of(change: FieldChange, write: Write) -> Path:
-    """Return the outermost field that comes or goes as a whole with a change."""
+def _path_of_part(change: FieldChange, write: Write) -> Path:
+    """Return the path of the part that a changed field belongs to.
+
+    That is the outermost field that is added, removed or replaced as a whole. For example, all the
+    fields of a new container are one part.
+    """
     schema = schema_in(write.after or {})
     for length, step in enumerate(change.path, 1):
         path = change.path[:length]
-        is_by_index = is_item(step) and not schema.keys
-        keys = schema.keys
+        # In a list, these are the fields that identify an item, such as a container's name.
+        merge_keys = schema.keys
         schema = schema.item if is_item(step) else schema.of(step)
-        below = _below(path, write)
-        was, now = (field_at(each, path[:-1]) or () for each in (write.before, write.after))
-        if is_by_index and len(was) != len(now):
-            return path[:-1]  # the other items have moved
-        if is_item(step) and any(each.path[length:] == keys[:1] for each in below):
-            return path
-        is_added = field_at(write.before, path) is None and all(e.old is None for e in below)
+        inner_changes = _changes_within(path, write)
+        if is_item(step):
+            old_list = field_at(write.before, path[:-1]) or ()
+            new_list = field_at(write.after, path[:-1]) or ()
+            if not merge_keys and len(old_list) != len(new_list):
+                return path[:-1]  # the indexes have shifted, so the whole list is one part
+            # The item is another one if its key changes or, without keys, if its whole value does.
+            identity_path = merge_keys[:1]
+            if any(inner.path[length:] == identity_path for inner in inner_changes):
+                return path
+        is_added = field_at(write.before, path) is None and all(
+            inner.old is None for inner in inner_changes
+        )
         if is_added or field_at(write.after, path) is None:
             return path
     return change.path
 
 
 def _old_value(path: Path, write: Write) -> Any:
-    """Return what a field was. A snapshot lacks some, which the last manifest then shows."""
+    """Return a field's value before the write; None if it had none.
+
+    A snapshot lacks some fields. Their values come from the comparison with the last applied
+    manifest.
+    """
     old = field_at(write.before, path)
     if old is None:
-        for change in _below(path, write):
+        for change in _changes_within(path, write):
             old = with_field(old, change.path[len(path) :], change.old)
     return old
 
 
 def _with_renamed_keys(parts: Sequence[ChangePart]) -> list[ChangePart]:
-    """Join a key or an item that is added with the only one that goes from the same place."""
-    found = {part.path: part for part in parts}
-    for parent in {path[:-1] for path in found}:
-        beside = [each for each in parts if each.path[:-1] == parent]
-        gone, added = ([e for e in beside if getattr(e, name) is None] for name in ("new", "old"))
-        if len(gone) == len(added) == 1 and gone[0] is not added[0]:
-            del found[gone[0].path]
-            renamed = FieldChange(gone[0].path, gone[0].old, None)
-            found[added[0].path] = replace(added[0], renamed=renamed)
-    return list(found.values())
+    """Join an added and a removed key into one part, if their mapping or list has one of each."""
+    part_by_path = {part.path: part for part in parts}
+    for parent in {path[:-1] for path in part_by_path}:
+        siblings = [part for part in parts if part.path[:-1] == parent]
+        removed = [part for part in siblings if part.new is None]
+        added = [part for part in siblings if part.old is None]
+        if len(removed) == len(added) == 1 and removed[0] is not added[0]:
+            del part_by_path[removed[0].path]
+            renamed = FieldChange(removed[0].path, removed[0].old, None)
+            part_by_path[added[0].path] = replace(added[0], renamed=renamed)
+    return list(part_by_path.values())

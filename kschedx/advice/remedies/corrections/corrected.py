@@ -1,4 +1,10 @@
-"""Corrected: what the user's change itself has to offer against one of its risks."""
+"""The result of searching the user's own change for the cause of one of its risks.
+
+The search may find a mistake, such as a misspelt Secret name, and then has a fix that corrects it.
+Or it may find that a deliberate part of the change is to blame, such as a higher request, and then
+can only offer to leave that part out. An `Issue` is a risk or a doubt that the assessment of the
+change has found.
+"""
 
 from __future__ import annotations
 
@@ -17,30 +23,41 @@ if TYPE_CHECKING:
 
 
 class Corrected(Record):
-    """What the change itself has to offer against one issue."""
+    """The parts of a change that are to blame for one issue, and the fixes that correct them."""
 
     blamed: tuple[BlamedPart, ...] = ()
+    """The parts to blame, as reports show them."""
     first: tuple[Candidate, ...] = ()
-    """The fixes that correct a mistake."""
+    """The fixes that correct a mistake. They come before all other fixes."""
     take_back: Callable[[], Sequence[Candidate]] | None = None
-    """The function that tests giving up what is to blame, although that is no mistake."""
+    """A function that tests leaving out the blamed parts, if they are no mistakes; else None.
+
+    It returns the fix if that works. The test is put off because it simulates the whole change
+    again.
+    """
     holds_up_other: bool = False
-    """Whether what is to blame is no workload, and stops another command of the change."""
+    """Whether the blamed parts are not in workloads, and get another command stuck."""
     parts: tuple[ChangePart, ...] = ()
     """The parts that the first fix changes, in all objects."""
     tried: Sequence[TriedCorrection] = ()
-    """The trials that these fixes come from."""
+    """The simulations of the corrections that removed the issue."""
 
     is_slip: bool = False
-    """Whether the first fix writes what was meant. Otherwise it takes a part of the change back."""
+    """Whether the first fix writes what the author meant, instead of taking a part back."""
     is_cut_short: bool = False
     """Whether the work limit has ended the search."""
 
     @property
     def may_be_meant(self) -> bool:
-        """Whether the faulty fields may be as their author wants them, and only lack something."""
-        is_in_fields = all(part.path and part.name.kind not in CONFIG_KINDS for part in self.parts)
-        return bool(self.first) and not self.is_slip and is_in_fields
+        """Whether the blamed fields may be intended, and only lack what they refer to.
+
+        For example, the author may really want a new key of a Secret, and only has to create it.
+        """
+        blames_only_fields = all(
+            part.path and part.name.kind not in CONFIG_KINDS for part in self.parts
+        )
+        return bool(self.first) and not self.is_slip and blames_only_fields
 
     def is_about(self, issue: Issue) -> bool:
+        """Return whether a blamed part is in one of the issue's objects."""
         return any(part.name in issue.objects for part in self.parts)

@@ -1,4 +1,8 @@
-"""The fix that leaves a refused field as it is."""
+"""The fix "Keep the old value", for a field whose change the API server refuses.
+
+For example, a Deployment's selector is immutable. Leaving it as it is avoids recreating the
+Deployment.
+"""
 
 from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.manual import ManualStep
@@ -7,8 +11,12 @@ from kschedx.diagnosis.rows.row import Row
 
 
 def keep_old_value(*notes: Row) -> Candidate:
-    """Return the fix that takes a refused change back."""
-    result = "the API server accepts the manifest"
-    kind = RemedyKind.ROLLBACK
-    step = ManualStep("Keep the old value", notes, result=result, remedy=kind, repairs_cause=True)
+    """Return the fix that takes a refused change back. `notes` are printed below it."""
+    step = ManualStep(
+        "Keep the old value",
+        notes,
+        result="the API server accepts the manifest",
+        remedy=RemedyKind.ROLLBACK,
+        repairs_cause=True,
+    )
     return Candidate.of_manual_step(step)

@@ -1,4 +1,9 @@
-"""The ways out if the API server refuses the change of a field."""
+"""Chooses the fix for a field whose change the API server refuses, such as an immutable selector.
+
+The first choice is a workaround: commands after which the server accepts the manifest as it is, and
+which were tested in a simulation. Otherwise the fix is the advice that comes with the refusal.
+Keeping the field's old value may be offered as well.
+"""
 
 from collections.abc import Iterator, Mapping, Sequence
 
@@ -20,16 +25,16 @@ from kschedx.replay.simulate.control_plane import ControlPlane
 def refusals_with_fixes(
     plan: ApplyPlan, control_plane: ControlPlane | None
 ) -> Iterator[tuple[ObjectName, InvalidField, Candidate | None]]:
-    """Yield each certain refusal with its way out."""
-    ways = workarounds_in(plan, control_plane)
+    """Yield each field that is certainly refused, with its object and its fix, if it has one."""
+    workaround_by_object = workarounds_in(plan, control_plane)
     for name, refused in refused_fields(plan):
-        yield name, refused, way_out(refused, ways.get(name))
+        yield name, refused, way_out(refused, workaround_by_object.get(name))
 
 
 def workarounds_in(
     plan: ApplyPlan, control_plane: ControlPlane | None
 ) -> Mapping[ObjectName, Candidate]:
-    """Return the simulated way out for each refused workload; none without a control plane."""
+    """Return a simulated workaround for each refused workload; none without a control plane."""
     if control_plane is None or not any(target.refused for target in plan.targets):
         return {}
     from kschedx.advice.remedies.corrections.workarounds import workarounds
@@ -38,70 +43,81 @@ def workarounds_in(
 
 
 def way_out(refused: InvalidField, workaround: Candidate | None) -> Candidate | None:
-    """Return the workaround of the field's object if it applies, or else a manual step."""
+    """Return the fix for a refused field; None if no advice is known.
+
+    That is the `workaround` for the field's object if it applies to this field, or else a manual
+    step.
+    """
     return workaround if workaround and refused.has_workaround else _manual_fix(refused)
 
 
 def _manual_fix(refused: InvalidField) -> Candidate | None:
-    if (remedy := refused.remedy) is None:
+    """Return the advice that comes with the refusal as a fix; None if it has none."""
+    advice = refused.remedy
+    if advice is None:
         return None
-    rows = Row(Label.HARM, remedy.harm), Row(Label.NOTE, remedy.note)
-    notes = tuple(row for row in rows if row.text)
-    result = "the API server accepts the manifest"
+    rows = (Row(Label.HARM, advice.harm), Row(Label.NOTE, advice.note))
     step = ManualStep(
-        remedy.action, notes, remedy.command, result=result, remedy=RemedyKind.CORRECT_VALUE
+        advice.action,
+        tuple(row for row in rows if row.text),
+        advice.command,
+        result="the API server accepts the manifest",
+        remedy=RemedyKind.CORRECT_VALUE,
     )
-    fix = replace(Candidate.of_manual_step(step), drawbacks=tuple(filter(None, [remedy.harm])))
+    drawbacks = (advice.harm,) if advice.harm else ()
+    fix = replace(Candidate.of_manual_step(step), drawbacks=drawbacks)
+    # After the advised command, the user still has to apply the manifests.
     return replace(fix, steps=(*fix.steps, APPLY)) if fix.commands else fix
 
 
 def with_old_value(refused: InvalidField, fix: Candidate | None) -> tuple[Candidate, ...]:
-    """Return the way out, and the advice to leave the field as it is if that is another."""
-    return tuple(
-        filter(None, (fix, keep_old_value() if may_keep_old_value(refused, fix) else None))
-    )
+    """Return `fix`, if any, and then the fix that keeps the old value, if that is another way."""
+    fixes = [fix] if fix else []
+    if may_keep_old_value(refused, fix):
+        fixes.append(keep_old_value())
+    return tuple(fixes)
 
 
 def may_keep_old_value(refused: InvalidField, fix: Candidate | None) -> bool:
-    """Return whether leaving the field as it is would be another way out than `fix`."""
+    """Return whether keeping the old value avoids the refusal, and `fix` is another way."""
     is_offered = fix is not None and fix.remedy_kind is RemedyKind.ROLLBACK
-    or_keep = refused.needs_recreation or bool(refused.remedy and refused.remedy.or_keep)
-    return or_keep and not is_offered
+    old_value_works = refused.needs_recreation or bool(refused.remedy and refused.remedy.or_keep)
+    return old_value_works and not is_offered
 
 
 def as_one_fix(
-    ways: Sequence[Candidate], names: Sequence[ObjectName], *, is_whole: bool
+    workarounds: Sequence[Candidate], names: Sequence[ObjectName], *, is_whole: bool
 ) -> Candidate:
-    """Return one fix with the ways out for several objects, which were simulated together.
+    """Combine the workarounds for the objects `names`, which were simulated together, in one fix.
 
-    The manifests are applied once, so all that must come before is done first. Without `is_whole`,
-    another object is still refused.
+    `is_whole` is False if yet another object is still refused.
     """
-    first, *others = ways
-    if not others:
+    first = workarounds[0]
+    if len(workarounds) == 1:
         return replace(first, may_fall_short=not is_whole)
 
-    before: list[Step] = []
-    after: list[Step] = []
-    for way in ways:
-        place = way.steps.index(APPLY) if APPLY in way.steps else len(way.steps)
-        before += way.steps[:place]
-        after += way.steps[place + 1 :]
+    # The manifests are applied only once, so all the steps that precede an apply come first.
+    before_apply: list[Step] = []
+    after_apply: list[Step] = []
+    for fix in workarounds:
+        apply_index = fix.steps.index(APPLY) if APPLY in fix.steps else len(fix.steps)
+        before_apply += fix.steps[:apply_index]
+        after_apply += fix.steps[apply_index + 1 :]
 
-    actions = [way.edits[0].message for way in ways]
-    action = f"{actions[0]}, for {join_few_names(list(map(str, names)))}"
-    if len(set(actions)) > 1:
-        action = (
-            f"Prepare {join_few_names(list(map(str, names)))} with these commands, and then apply"
-        )
+    actions = [fix.edits[0].message for fix in workarounds]
+    objects = join_few_names([str(name) for name in names])
+    if len(set(actions)) == 1:
+        action = f"{actions[0]}, for {objects}"
+    else:
+        action = f"Prepare {objects} with these commands, and then apply"
     assert first.manual_step is not None
     return replace(
         first,
         edits=(replace(first.manual_step, action=action),),
-        steps=(*before, APPLY, *after),
-        replayed=all(way.replayed for way in ways),
-        outcome=first.outcome if all(way.complete for way in ways) else None,
+        steps=(*before_apply, APPLY, *after_apply),
+        replayed=all(fix.replayed for fix in workarounds),
+        outcome=first.outcome if all(fix.complete for fix in workarounds) else None,
         may_fall_short=not is_whole,
-        drawbacks=tuple(dict.fromkeys(text for way in ways for text in way.drawbacks)),
-        notes=tuple(dict.fromkeys(row for way in ways for row in way.notes)),
+        drawbacks=tuple(dict.fromkeys(text for fix in workarounds for text in fix.drawbacks)),
+        notes=tuple(dict.fromkeys(row for fix in workarounds for row in fix.notes)),
     )

@@ -1,4 +1,11 @@
-"""The fixes that correct the change itself: a similar name, the earlier value, a kept object."""
+"""Searches for fixes that correct the user's own change, so that one of its risks goes away.
+
+The search first tries what the author probably meant, such as `db-secret` for the misspelt
+`db-secert`. Then it finds the parts of the change that are to blame, and tries their earlier
+values. A part is a changed field, or a whole write or deletion. It is a "mistake" if nobody can
+want it as it is, for example because it names nothing. Each fix is tested by assessing the whole
+change again.
+"""
 
 from collections.abc import Iterator, Sequence
 from functools import partial
@@ -40,123 +47,165 @@ from kschedx.model.cluster.operated.pod_requests import raised_limits
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.replay.apiserver.corrections import FieldCorrection
 
-_ABOUT_NAMES: Final = (DoubtCode.REFERENCE, DoubtCode.TRAFFIC)
+_DOUBTS_ABOUT_NAMES: Final = (DoubtCode.REFERENCE, DoubtCode.TRAFFIC)
 """The doubts that a misspelt name can cause."""
+_Misspelling = tuple[object, ...]
+"""A key that is equal wherever the change has the same misspelling."""
 
 
 def may_be_corrected(issue: Issue) -> bool:
     """Return whether a mistake in the change can cause this kind of risk or doubt."""
-    codes = _ABOUT_NAMES if isinstance(issue, Doubt) else LASTING
+    codes = _DOUBTS_ABOUT_NAMES if isinstance(issue, Doubt) else LASTING
     return issue.code in codes or is_about_request(issue)
 
 
 def corrections_for(
     change: CorrectableChange, issue: Issue, *, only_mistakes: bool = False
 ) -> Corrected:
-    """Return the parts to blame for an issue, and the fixes that follow from them."""
+    """Return the parts to blame for a risk or a doubt, and the fixes that follow from them.
+
+    With `only_mistakes`, parts that may be deliberate are not blamed.
+    """
     search = _Search(Blame(change, issue))
-    found = Corrected()
+    result = Corrected()
     with Allowance(SearchKind.BLAME) as allowance:
-        looked_at = len(change.parts) + len(change.result.assessment.issues)
-        charge_ahead(Units.FIELD_CHECKED * looked_at)
-        for found in search.results(only_mistakes=only_mistakes):  # noqa: B007 - the last is whole
+        item_count = len(change.parts) + len(change.result.assessment.issues)
+        charge_ahead(Units.FIELD_CHECKED * item_count)
+        # The work limit may end this block at any time. `result` then has the last finished step.
+        for result in search.results(only_mistakes=only_mistakes):  # noqa: B007
             continue
-    return replace(found, tried=search.tried, is_cut_short=allowance.ran_out)
+    return replace(result, tried=search.tried, is_cut_short=allowance.ran_out)
 
 
 class _Search(Record):
+    """The search for the corrections of one issue."""
+
     blame: Blame
     tried: list[TriedCorrection] = field(default_factory=list)
+    """The corrections that have removed the issue so far."""
 
     def results(self, *, only_mistakes: bool) -> Iterator[Corrected]:
-        """Yield what is known after each step, since the limit of work may end the search."""
+        """Yield the result so far after each step, since the work limit may end the search."""
+        result = Corrected()
+        for result in self._try_intended_values():
+            yield result
+        yield from self._try_earlier_values(result, only_mistakes=only_mistakes)
+
+    def _try_intended_values(self) -> Iterator[Corrected]:
+        """Yield a growing result with the fixes that write what the author probably meant."""
+        result = Corrected()
+        for replacements in self._spelling_corrections():
+            if tested := self._tested(replacements):
+                fix = tested.candidate
+                parts = self._parts_of(tested)
+                result = Corrected(
+                    tuple(map(blamed_part, parts)), (fix,), parts=parts, is_slip=True
+                )
+                yield result
+                break
+        for replacements in self._known_corrections():
+            if tested := self._tested(replacements):
+                result = replace(result, first=(*result.first, tested.candidate))
+                yield result
+        if limits := list(self._raised_limits()):
+            tested = self._tested(limits)
+            if tested and not tested.adds_risk:
+                yield replace(result, first=(*result.first, tested.candidate))
+
+    def _try_earlier_values(self, result: Corrected, *, only_mistakes: bool) -> Iterator[Corrected]:
+        """Yield `result` with the parts to blame, and then with a fix that takes them back."""
         blame = self.blame
-        found = Corrected()
-        if meant := next(filter(None, map(self._tested, self._similar_names())), None):
-            fix = meant.candidate
-            wrong = self._parts_of(meant)
-            found = Corrected(tuple(map(blamed_part, wrong)), (fix,), parts=wrong, is_slip=True)
-            yield found
-        for followed in filter(None, map(self._tested, self._counterparts())):
-            yield (found := replace(found, first=(*found.first, followed.candidate)))
-        if (
-            (limits := list(self._raised_limits()))
-            and (raised := self._tested(limits))
-            and not raised.adds_risk
-        ):
-            yield (found := replace(found, first=(*found.first, raised.candidate)))
-        suspects = list(found.parts or blame.suspects)
-        # If the change is one wanted value, the verdict has named it already.
-        is_evident = [part.treatment for part in blame.change.parts] == [Treatment.SIMULATED]
-        if only_mistakes or is_evident or isinstance(blame.issue, Doubt):
+        suspects = list(result.parts or blame.suspects)
+        # If the change is a single deliberate value, the answer has named that already.
+        treatments = [part.treatment for part in blame.change.parts]
+        is_single_value = treatments == [Treatment.SIMULATED]
+        if only_mistakes or is_single_value or isinstance(blame.issue, Doubt):
             suspects = [part for part in suspects if self._is_mistake(part)]
-        if found.parts and all(part.is_addition for part in suspects):
-            return
-        if not (parts := blame.parts(suspects)):
+        if result.parts and all(part.is_addition for part in suspects):
+            return  # the misspelling is corrected, and there is no earlier value to go back to
+        parts = blame.parts(suspects)
+        if not parts:
             return
         is_mistake = all(map(self._is_mistake, parts))
-        if not (is_mistake or found.parts) and blame.is_stuck_with_restart(parts):
+        if not (is_mistake or result.parts) and blame.is_stuck_with_restart(parts):
             return
-        parts.sort(key=lambda part: not part.path)
-        found = replace(found, parts=found.parts or tuple(parts))
-        found = replace(found, blamed=tuple(blamed_part(self._at_name(p)) for p in found.parts))
-        yield found
+
+        parts.sort(key=lambda part: not part.path)  # fields come before whole requests
+        blamed_parts = result.parts or tuple(parts)
+        blamed = tuple(blamed_part(self._narrow_to_wrong_field(part)) for part in blamed_parts)
+        result = replace(result, parts=blamed_parts, blamed=blamed)
+        yield result
         if is_mistake:
-            yield from self._put_back(found, parts)
-        elif (holds_up_other := self._holds_up_other(parts)) or self._may_be_left_out(parts):
-            take_back = partial(self._taken_back, parts)
-            yield replace(found, take_back=take_back, holds_up_other=holds_up_other)
+            yield from self._put_back(result, parts)
+            return
+        holds_up_other = self._blocks_other_command(parts)
+        if holds_up_other or self._may_be_left_out(parts):
+            take_back = partial(self._test_leaving_out, parts)
+            yield replace(result, take_back=take_back, holds_up_other=holds_up_other)
 
     def _may_be_left_out(self, parts: Sequence[ChangePart]) -> bool:
         """Return whether the change is still worth making without these parts.
 
-        To leave out a deletion, a change of nodes, or all of a change is only to not make it.
+        It is not if they are a deletion, a change of a node, or all of the change. Leaving those
+        out would only mean not to make the change.
         """
         if self.blame.issue.code is RiskCode.REFUSED:
             return False
         if any(part.is_deletion or isinstance(part.write.old, Node) for part in parts):
             return False
-        # Only of a field that is simulated is it known what its absence does.
+        # The effect of leaving out a field is known only if that field is simulated.
         if any(part.treatment is not Treatment.SIMULATED for part in parts):
             return False
         return len(self._earlier_values(parts)) < len(self.blame.change.parts)
 
     def _earlier_values(self, parts: Sequence[ChangePart]) -> list[ReplacedPart]:
-        parts = self.blame.change.with_mounts(self._with_alike(parts))
+        """Return the replacements that undo the parts, and whatever must be undone with them."""
+        parts = self.blame.change.with_mounts(self._with_same_changes(parts))
         return [ReplacedPart(part, part.taken_back()) for part in parts]
 
-    def _taken_back(self, parts: Sequence[ChangePart]) -> list[Candidate]:
-        """Return the fix that gives up parts which are no mistakes, if it works."""
+    def _test_leaving_out(self, parts: Sequence[ChangePart]) -> list[Candidate]:
+        """Return the fix that gives up deliberate parts of the change; empty if that fails."""
         with Allowance(SearchKind.BLAME):
             if tested := self._tested(self._earlier_values(parts), TakeBack):
                 return [tested.candidate]
         return []
 
-    def _put_back(self, found: Corrected, parts: Sequence[ChangePart]) -> Iterator[Corrected]:
-        """Yield the result with the fix that gives mistaken parts their earlier values."""
-        kind = KeepObject if all(part.is_deletion for part in parts) else CorrectChange
-        tested = self._tested(self._earlier_values(parts), kind)
-        if tested is None or any(map(tested.writes_same_as, found.first)):
-            return
-        volumes = keep_volumes(parts, self.blame.change.result.before)
-        blamed = found.parts if found.first else tuple(map(self._at_name, self._parts_of(tested)))
-        yield replace(found, first=(*found.first, tested.candidate, *volumes), parts=blamed)
+    def _put_back(self, result: Corrected, parts: Sequence[ChangePart]) -> Iterator[Corrected]:
+        """Yield `result` with the fix that gives mistaken parts their earlier values.
 
-    def _holds_up_other(self, parts: Sequence[ChangePart]) -> bool:
-        """Return whether the parts are no workloads, and stop another command of the change."""
-        has_pods = any(isinstance(part.write.new or part.write.old, Workload) for part in parts)
-        return self.blame.issue.code is RiskCode.STUCK and not has_pods
+        Nothing is yielded if that fix fails, or if an earlier fix writes the same values.
+        """
+        edit_class = KeepObject if all(part.is_deletion for part in parts) else CorrectChange
+        tested = self._tested(self._earlier_values(parts), edit_class)
+        if tested is None or any(map(tested.writes_same_as, result.first)):
+            return
+        volume_fixes = keep_volumes(parts, self.blame.change.result.before)
+        blamed = result.parts
+        if not result.first:
+            blamed = tuple(map(self._narrow_to_wrong_field, self._parts_of(tested)))
+        yield replace(result, first=(*result.first, tested.candidate, *volume_fixes), parts=blamed)
+
+    def _blocks_other_command(self, parts: Sequence[ChangePart]) -> bool:
+        """Return whether the parts are not in workloads, and get another command stuck."""
+        changes_workload = any(
+            isinstance(part.write.new or part.write.old, Workload) for part in parts
+        )
+        return self.blame.issue.code is RiskCode.STUCK and not changes_workload
 
     def _is_mistake(self, part: ChangePart) -> bool:
-        """Return whether a part names nothing or is refused, and so is not wanted as it is."""
+        """Return whether a part that causes the issue cannot be wanted as it is.
+
+        A name that matches nothing is such a mistake. A higher request is not.
+        """
         issue = self.blame.issue
         change = self.blame.change
         if isinstance(issue, Doubt):  # the new name may well exist
             return part.is_typo
-        if not part.path:
-            is_meant = isinstance(part.write.old, Namespace | Node | Pod | Workload)
-            return (part.is_deletion and not is_meant) or part.name.kind in CONFIG_KINDS
-        if issue.topic is RiskTopic.IMMUTABLE_FIELD:  # `check` has ways to make such a change
+        if not part.path:  # a whole write or deletion
+            is_deliberate_kind = isinstance(part.write.old, Namespace | Node | Pod | Workload)
+            return (part.is_deletion and not is_deliberate_kind) or part.name.kind in CONFIG_KINDS
+        # A change of an immutable field may be wanted, and a workaround can make it.
+        if issue.topic is RiskTopic.IMMUTABLE_FIELD:
             return part.is_typo or (not part.is_addition and bool(change.wrong_names(part)))
         if (
             is_about_request(issue)
@@ -167,97 +216,124 @@ class _Search(Record):
         if isinstance(part.write.old, Node):
             return part.is_typo
         if change.wrong_names(part):
+            # A new reference may be right, and only its object is yet to be created.
             return not part.is_addition
         at_fault = self.blame.at_fault
-        is_forbidden = at_fault.is_forbidden and part.name in issue.objects
+        breaks_pod_security = at_fault.is_forbidden and part.name in issue.objects
         loses_data = issue.code is RiskCode.DATA_LOSS and at_fault.has_part(part)
-        if is_forbidden or (loses_data and RETENTION_POLICY in part.path):
+        if breaks_pod_security or (loses_data and RETENTION_POLICY in part.path):
             return True
-        return bool(MAY_BE_REFUSED.search(format_path(part.path))) or self._stops_start(issue)
+        # Fields such as securityContext can keep a pod from running, whatever room there is.
+        is_risky_field = bool(MAY_BE_REFUSED.search(format_path(part.path)))
+        return is_risky_field or self._keeps_pods_from_starting(issue)
 
-    def _stops_start(self, risk: Risk) -> bool:
+    def _keeps_pods_from_starting(self, risk: Risk) -> bool:
+        """Return whether the risk is that new pods cannot start, as opposed to getting no node."""
         obstacles = self.blame.at_fault.start_obstacles
-        return risk.topic.stops_starts or any(each.path for each in obstacles)
+        return risk.topic.stops_starts or any(obstacle.path for obstacle in obstacles)
 
-    def _at_name(self, part: ChangePart) -> ChangePart:
-        if refused := next(part.refused_fields(), None):
-            return refused[0]
-        wrong = self.blame.change.wrong_names(part) if part.path else []
-        return part.at(wrong[0].path) if wrong else part
+    def _narrow_to_wrong_field(self, part: ChangePart) -> ChangePart:
+        """Narrow a part down to its first field that is refused or names nothing, if it has one."""
+        first_refusal = next(part.refused_fields(), None)
+        if first_refusal:
+            refused_field, _ = first_refusal
+            return refused_field
+        wrong_names = self.blame.change.wrong_names(part) if part.path else []
+        return part.at(wrong_names[0].path) if wrong_names else part
 
-    def _similar_names(self) -> Iterator[list[ReplacedPart]]:
-        """Yield each misspelt name with its correction, wherever the change has it."""
-        by_names: dict[tuple[object, ...], list[ReplacedPart]] = {}
-        deleted = {part.name.name for part in self.blame.change.parts if part.is_deletion}
-        for part in self._written_parts():
-            for each in _as_meant(part):
-                # All superfluous fields are left out together.
-                is_removal = each.corrections == (FieldCorrection(part.name, part.line, part.path),)
-                names = part.path[-1], each.corrections[0].path[-1]
-                by_names.setdefault(() if is_removal else names, []).append(each)
-            for leaf, word in (each for each in part.refused_fields() if each[1]):
-                fixed = FieldCorrection(part.name, part.line, leaf.path, word)
-                by_names.setdefault((leaf.new, word), []).append(ReplacedPart(leaf, (fixed,)))
-            if part.write.mistakes:
-                continue
-            for wrong in self.blame.change.wrong_names(part):
-                if wrong.value not in deleted and (meant := wrong.correction()):
-                    leaf = part.at(wrong.path)
-                    fixed = FieldCorrection(part.name, part.line, *meant)
-                    gone = (
-                        ()
-                        if meant[0] == wrong.path
-                        else (replace(fixed, path=leaf.path, value=None),)
-                    )
-                    key = wrong.value, _general(meant[0])[-1:], meant[1]
-                    by_names.setdefault(key, []).append(ReplacedPart(leaf, (fixed, *gone)))
-        own = {part.name for part in self.blame.suspects}.union(self.blame.issue.objects)
-        groups = [g for g in by_names.values() if any(each.part.name in own for each in g)]
+    def _spelling_corrections(self) -> Iterator[list[ReplacedPart]]:
+        """Yield the corrections of each misspelling, and then those of all misspellings together.
+
+        A misspelling is corrected in all the places in which the change has it.
+        """
+        by_misspelling: dict[_Misspelling, list[ReplacedPart]] = {}
+        deleted_names = {part.name.name for part in self.blame.change.parts if part.is_deletion}
+        for part in self._related_parts():
+            corrections = list(_correct_refused_fields(part))
+            if not part.write.mistakes:
+                corrections += self._correct_wrong_names(part, deleted_names)
+            for misspelling, replacement in corrections:
+                by_misspelling.setdefault(misspelling, []).append(replacement)
+
+        involved = {part.name for part in self.blame.suspects}.union(self.blame.issue.objects)
+        groups = []
+        for group in by_misspelling.values():
+            if any(replacement.part.name in involved for replacement in group):
+                groups.append(group)
         yield from groups
-        if groups[1:]:
-            yield [each for group in groups for each in group]
+        if len(groups) > 1:
+            yield [replacement for group in groups for replacement in group]
 
-    def _counterparts(self) -> Iterator[list[ReplacedPart]]:
-        """Yield the value with which a written field follows the rest of the change."""
+    def _correct_wrong_names(
+        self, part: ChangePart, deleted_names: set[str]
+    ) -> Iterator[tuple[_Misspelling, ReplacedPart]]:
+        """Yield a correction for each value that names nothing, if a similar name exists."""
+        for wrong in self.blame.change.wrong_names(part):
+            if wrong.value in deleted_names:
+                continue  # the name is right, but the change deletes its object
+            intended = wrong.correction()
+            if not intended:
+                continue
+            path, value = intended
+            wrong_field = part.at(wrong.path)
+            corrections = [FieldCorrection(part.name, part.line, path, value)]
+            if path != wrong.path:  # the key of a label is misspelt, so that key is removed
+                corrections.append(FieldCorrection(part.name, part.line, wrong_field.path, None))
+            misspelling = (wrong.value, _without_list_items(path)[-1:], value)
+            yield misspelling, ReplacedPart(wrong_field, tuple(corrections))
+
+    def _known_corrections(self) -> Iterator[list[ReplacedPart]]:
+        """Yield the correction that the detector of the issue has named, if there is one.
+
+        It makes a field follow the rest of the change, as a Service's selector follows new labels.
+        """
         origin = self.blame.issue.origin
         result = self.blame.change.result
-        if origin is None or not isinstance(facts := origin.facts, KnownCorrection):
+        known = origin.facts if origin else None
+        if not isinstance(known, KnownCorrection):
             return
-        name = facts.object
-        path = facts.path
-        value = facts.value
-        for write in (each for each in result.writes if each.name == name):
-            line = next((c.end.command.line for c in result.commands if write in c.end.writes), 0)
-            part = ChangePart(write, line, path, field_at(write.after, path))
-            yield [ReplacedPart(part, (FieldCorrection(write.name, line, path, value),))]
+        for write in result.writes:
+            if write.name != known.object:
+                continue
+            ends = (command.end for command in result.commands)
+            line = next((end.command.line for end in ends if write in end.writes), 0)
+            part = ChangePart(write, line, known.path, field_at(write.after, known.path))
+            correction = FieldCorrection(write.name, line, known.path, known.value)
+            yield [ReplacedPart(part, (correction,))]
 
     def _raised_limits(self) -> Iterator[ReplacedPart]:
-        """Yield the limits that follow the requests which the change has raised above them."""
-        for part in (each for each in self.blame.suspects if each.write.mistakes):
-            if part.path[-3:-1] == ("resources", "requests"):
-                path = (*part.path[:-2], "limits", part.path[-1])
-                name = part.path[-1]
-                limit = ChangePart(part.write, part.line, path)
-                if limit.new and raised_limits({name: part.new}, {name: limit.new}):
-                    yield ReplacedPart(
-                        limit, (FieldCorrection(part.name, part.line, path, part.new),)
-                    )
+        """Yield a higher limit for each request that the change has raised above its limit."""
+        for part in self.blame.suspects:
+            if not part.write.mistakes or part.path[-3:-1] != ("resources", "requests"):
+                continue
+            resource = part.path[-1]
+            limit_path = (*part.path[:-2], "limits", resource)
+            limit = ChangePart(part.write, part.line, limit_path)
+            if limit.new and raised_limits({resource: part.new}, {resource: limit.new}):
+                correction = FieldCorrection(part.name, part.line, limit_path, part.new)
+                yield ReplacedPart(limit, (correction,))
 
-    def _written_parts(self) -> Iterator[ChangePart]:
-        """Yield what workloads at risk get. An object that was not compared counts as new."""
+    def _related_parts(self) -> Iterator[ChangePart]:
+        """Yield the parts that may have the same mistake as those of this issue.
+
+        They are in refused writes, in objects with any issue, or in claims of the issue's
+        namespaces.
+        """
         change = self.blame.change
-        harmed = {name for each in change.result.assessment.issues for name in each.objects}
-        places = {name.namespace for name in self.blame.issue.objects}
+        harmed = {name for issue in change.result.assessment.issues for name in issue.objects}
+        namespaces = {name.namespace for name in self.blame.issue.objects}
         for part in change.parts:
-            is_claim = part.name.kind == "PersistentVolumeClaim" and part.name.namespace in places
+            is_claim = (
+                part.name.kind == "PersistentVolumeClaim" and part.name.namespace in namespaces
+            )
             if part.write.mistakes or (part.write.new and (part.name in harmed or is_claim)):
                 yield part
 
-    def _with_alike(self, parts: Sequence[ChangePart]) -> list[ChangePart]:
+    def _with_same_changes(self, parts: Sequence[ChangePart]) -> list[ChangePart]:
         """Add the parts that make the same change to other objects that are at risk."""
         changed_objects = {part.name for part in parts}
         alike = list(parts)
-        for other in self._written_parts():
+        for other in self._related_parts():
             if other.name in changed_objects or not other.is_old_known:
                 continue
             if any(_is_same_change(part, other) for part in parts):
@@ -267,7 +343,10 @@ class _Search(Record):
     def _tested(
         self, replacements: Sequence[ReplacedPart], kind: type[CorrectChange] = CorrectChange
     ) -> TriedCorrection | None:
-        """Return the trial, if the issue is then gone in all orders of events."""
+        """Assess the change with the replacements in all orders of events; None if the issue stays.
+
+        `kind` is the class of the edit that the fix gets.
+        """
         change = self.blame.change
         issue = self.blame.issue
         corrections = [correction for each in replacements for correction in each.corrections]
@@ -278,23 +357,41 @@ class _Search(Record):
         return self.tried[-1]
 
     def _parts_of(self, tried: TriedCorrection) -> tuple[ChangePart, ...]:
-        """Return the parts that a correction replaces, those of this issue first."""
+        """Return the parts that a correction replaces, beginning with those behind this issue."""
         parts = (each.part for each in tried.replacements)
         return tuple(sorted(parts, key=lambda part: not self.blame.at_fault.has_part(part)))
 
 
-def _as_meant(part: ChangePart) -> Iterator[ReplacedPart]:
-    """Yield a refused field of a manifest with its right name, place and quotes, or left out."""
-    wrong = FieldCorrection(part.name, part.line, part.path)
-    for refusal in (each for each in part.write.mistakes if path_of(each.path) == part.path):
+def _correct_refused_fields(part: ChangePart) -> Iterator[tuple[_Misspelling, ReplacedPart]]:
+    """Yield the corrections of a part's refused keys, and then those of its refused values."""
+    removal = FieldCorrection(part.name, part.line, part.path)
+    for replacement in _correct_key_or_quotes(part):
+        if replacement.corrections == (removal,):
+            yield (), replacement  # all superfluous fields are left out together
+        else:
+            right_key = replacement.corrections[0].path[-1]
+            yield (part.path[-1], right_key), replacement
+    for refused, allowed_value in part.refused_fields():
+        if allowed_value:
+            correction = FieldCorrection(part.name, part.line, refused.path, allowed_value)
+            yield (refused.new, allowed_value), ReplacedPart(refused, (correction,))
+
+
+def _correct_key_or_quotes(part: ChangePart) -> Iterator[ReplacedPart]:
+    """Yield a refused field of a manifest with its right name, place or quotes, or left out."""
+    # A correction without a value leaves the field out.
+    removal = FieldCorrection(part.name, part.line, part.path)
+    for refusal in part.write.mistakes:
+        if path_of(refusal.path) != part.path:
+            continue
         if refusal.is_superfluous:
-            yield ReplacedPart(part, (wrong,))
+            yield ReplacedPart(part, (removal,))
         elif refusal.meant and part.new is not None:
-            right = replace(wrong, path=path_of(refusal.meant), value=part.new)
-            if right.path == part.path:
-                yield ReplacedPart(part, (replace(right, value=part.requoted),))
+            intended = replace(removal, path=path_of(refusal.meant), value=part.new)
+            if intended.path == part.path:  # the place is right, so the quotes are wrong
+                yield ReplacedPart(part, (replace(intended, value=part.requoted),))
             else:
-                yield ReplacedPart(part, (right, wrong))
+                yield ReplacedPart(part, (intended, removal))
 
 
 def _is_same_change(part: ChangePart, other: ChangePart) -> bool:
@@ -302,11 +399,12 @@ def _is_same_change(part: ChangePart, other: ChangePart) -> bool:
 
     Added lists, such as init containers, differ between workloads in names and images.
     """
-    if not part.path or _general(part.path) != _general(other.path):
+    if not part.path or _without_list_items(part.path) != _without_list_items(other.path):
         return False
     adds_list = part.is_addition and other.is_addition and isinstance(part.new, list)
     return adds_list or part.new == other.new
 
 
-def _general(path: Path) -> Path:
+def _without_list_items(path: Path) -> Path:
+    """Return the path without the steps that choose an item of a list."""
     return tuple(step for step in path if not is_item(step))

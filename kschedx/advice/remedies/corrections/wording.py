@@ -1,4 +1,9 @@
-"""The words for a part of a change that is to blame, and for the fixes that correct it."""
+"""The text for the parts of a user's change that are to blame, and for the fixes that correct them.
+
+A part is a changed field, or a whole write or deletion. For example, the answer says "line 2
+changes replicas from 2 to 30", and the fix is to set replicas back to 2. A `Row` is one labelled
+line of the answer, such as Cause or Harm. A row with `is_detail` is shown only with --details.
+"""
 
 from collections.abc import Iterator, Sequence
 from typing import Any, Final
@@ -33,14 +38,16 @@ from kschedx.replay.simulate.outcome import Outcome
 from kschedx.replay.simulate.rollout import SimulatedRollout
 
 _MAX_ROWS: Final = 2
-_UNBOUND: Final = "no new claim gets that data, until you bind the volume to one"
-_RESULTS: Final = {
+"""How many rows or clauses of one kind are shown by default. The others are only counted."""
+_RETAINED_VOLUME_HARM: Final = "no new claim gets that data, until you bind the volume to one"
+_RESULT_BY_RISK: Final = {
     RiskCode.REFUSED: "it is no longer refused",
     RiskCode.DATA_LOSS: "no data is deleted",
     RiskCode.NO_ENDPOINTS: "{name} keeps its endpoints",
     RiskCode.EMPTY_CLAIM: "{name} keeps its data",
     RiskCode.NO_RESTART: "{name} could replace its pods",
 }
+"""For some kinds of risks, the text that says that the risk is gone."""
 
 
 class ReplacedPart(Record):
@@ -51,47 +58,51 @@ class ReplacedPart(Record):
 
     @property
     def value(self) -> str:
-        """The new value as text; empty if it is not shown."""
+        """The value that the fix writes, as text; empty if it is absent, long or secret."""
         value = self.corrections[0].value
         return "" if value is None else self.part.shown(value)
 
     @property
     def clause(self) -> str:
-        """What to do. The name of the object follows."""
+        """An instruction that the object's name completes, such as "set replicas back to 2 in"."""
         part = self.part
-        new = self.corrections[0]
+        correction = self.corrections[0]
         if not part.path:
             return f"leave out the {'deletion' if part.is_deletion else 'write'} of"
-        if new.path != part.path:
-            right, wrong = (path[-1].strip("[]") for path in (new.path, part.path))
-            if new.path[:-1] != part.path[:-1]:
-                return f"move {wrong} to {format_path(new.path[:-1]) or 'the top'} in"
-            place = replace(part, path=part.path[:-1]).field or "the top"
-            verb = (
-                "keep the earlier"
-                if part.renamed and not likely_intended_name(wrong, [right])
-                else "write"
-            )
-            return f"{verb} {right} instead of {wrong} in {place} of"
-        if new.value is not None and new.value == part.requoted:
-            return (
-                f"write {part.field} {'in' if isinstance(new.value, str) else 'without'} quotes in"
-            )
-        if new.value is None:
+        if correction.path != part.path:
+            return self._clause_for_other_key()
+        if correction.value is None:
             return f"leave {part.field} out of"
+        if correction.value == part.requoted:
+            in_or_without = "in" if isinstance(correction.value, str) else "without"
+            return f"write {part.field} {in_or_without} quotes in"
         if not self.value:
             return f"keep the earlier {part.field} of"
-        return f"set {part.field}{' back' if new.value == part.old else ''} to {self.value} in"
+        back = " back" if correction.value == part.old else ""
+        return f"set {part.field}{back} to {self.value} in"
+
+    def _clause_for_other_key(self) -> str:
+        """Return `clause` for a correction that moves or renames the field."""
+        part = self.part
+        new_path = self.corrections[0].path
+        right_key = new_path[-1].strip("[]")
+        wrong_key = part.path[-1].strip("[]")
+        if new_path[:-1] != part.path[:-1]:
+            return f"move {wrong_key} to {format_path(new_path[:-1]) or 'the top'} in"
+        parent = replace(part, path=part.path[:-1]).field or "the top"
+        is_deliberate_rename = part.renamed and not likely_intended_name(wrong_key, [right_key])
+        verb = "keep the earlier" if is_deliberate_rename else "write"
+        return f"{verb} {right_key} instead of {wrong_key} in {parent} of"
 
 
 def blamed_part(part: ChangePart) -> BlamedPart:
-    """Return the published form of a part."""
-    message = _what_it_does(part, f"{part.field} of {part.name}")
-    short_message = _what_it_does(part, part.field)
+    """Return the part as reports show it, with a description of what it changes."""
+    message = _describe_part(part, f"{part.field} of {part.name}")
+    short_message = _describe_part(part, part.field)
     return BlamedPart(part.line, part.name, format_path(part.path), message, short_message)
 
 
-def _what_it_does(part: ChangePart, field: str) -> str:
+def _describe_part(part: ChangePart, field: str) -> str:
     """Return words such as "changes replicas from 2 to 3". `field` names the part's field."""
     if not part.path:
         return f"{'deletes' if part.is_deletion else 'writes'} {part.name}"
@@ -101,16 +112,17 @@ def _what_it_does(part: ChangePart, field: str) -> str:
     new = part.shown(part.new)
     if part.old is None or not (old and new):
         verb = "sets" if part.old is None else "changes"
-        return f"{verb} {field}{f' to {new}' if new else ''}"
+        return f"{verb} {field} to {new}" if new else f"{verb} {field}"
     return f"changes {field} from {old} to {new}"
 
 
 def blame_rows(
     blamed: Sequence[BlamedPart], named: ObjectName | None, *, has_lines: bool
 ) -> Iterator[Row]:
-    """Yield the row that names the first part, and details for the others.
+    """Yield a Cause row that names the first blamed part, and a detail row for each other one.
 
-    `named` is the workload that the verdict is about. The row does not repeat it.
+    `named` is the workload that the answer has named already, so that the row need not repeat it.
+    `has_lines` says whether to refer to the lines of a script, instead of to "the command".
     """
     if not blamed:
         return
@@ -119,40 +131,48 @@ def blame_rows(
     def subject(part: BlamedPart) -> str:
         return f"line {part.line}" if has_lines else "the command"
 
-    is_one_edit = len({(part.line, part.short_message) for part in blamed}) == 1
-    if others and is_one_edit:
+    is_same_edit_everywhere = len({(part.line, part.short_message) for part in blamed}) == 1
+    if others and is_same_edit_everywhere:
         text = f"{subject(first)} {first.short_message} in {_objects_in_words(blamed)}"
-        others = list(blamed)
+        detailed_parts = list(blamed)
     else:
         is_named = all(part.object == named for part in blamed)
         text = f"{subject(first)} {first.short_message if is_named else first.message}"
         if others:
             text += f", and {format_count(len(others), 'more part')} of the change too"
+        detailed_parts = others
     yield Row(Label.CAUSE, text, is_replayed=True)
-    for part in others:
+    for part in detailed_parts:
         yield Row(Label.CAUSE, f"{subject(part)} {part.message}", is_detail=True, is_replayed=True)
 
 
 def _objects_in_words(blamed: Sequence[BlamedPart]) -> str:
     """Return words such as "3 Deployments", or "3 objects" if their kinds differ."""
     kinds = {part.object.kind for part in blamed}
-    is_regular = len(kinds) == 1 and not min(kinds).endswith(("s", "y"))
-    return format_count(len(blamed), min(kinds) if is_regular else "object")
+    kind = min(kinds)
+    # The plural only appends an "s", which is wrong for kinds such as Ingress or NetworkPolicy.
+    can_name_kind = len(kinds) == 1 and not kind.endswith(("s", "y"))
+    return format_count(len(blamed), kind if can_name_kind else "object")
 
 
 class TriedCorrection(Record, dict=True):
-    """Replacements that were assessed together with the change, and that remove an issue."""
+    """Replacements of parts of the change, with which an assessment no longer has an issue."""
 
     kind: type[CorrectChange]
+    """The class of the fix's edit."""
     replacements: Sequence[ReplacedPart]
     issue: Issue
+    """The risk or doubt that the replacements remove."""
     before: ChangeResult
+    """The assessment of the change as the user wrote it."""
     after: ChangeResult
+    """The assessment of the change with the replacements."""
 
     @cached_property
     def candidate(self) -> Candidate:
-        edit = self.kind(_clause(self.replacements), _corrections(self.replacements))
-        steps = tuple(_step(own, edit) for own in self._by_object())
+        """The fix, with one step for each object that it corrects."""
+        edit = self.kind(_describe_replacements(self.replacements), _corrections(self.replacements))
+        steps = tuple(_step_for_object(replacements, edit) for replacements in self._by_object())
         return Candidate((edit,), steps=steps, outcome=rollout_outcome(self.issue, self.after))
 
     @property
@@ -162,24 +182,30 @@ class TriedCorrection(Record, dict=True):
     def writes_same_as(self, other: Candidate) -> bool:
         """Return whether another candidate makes all of these corrections."""
         edit = other.edits[0]
-        own = _corrections(self.replacements)
-        return isinstance(edit, CorrectChange) and all(each in edit.corrections for each in own)
+        if not isinstance(edit, CorrectChange):
+            return False
+        return all(correction in edit.corrections for correction in _corrections(self.replacements))
 
     def worded(self, candidate: Candidate) -> Fix:
-        """Return its candidate with the action, the diffs and the result."""
-        diffs = tuple(filter(None, map(_diff, self._by_object())))
-        rows = (replace(diff.row, is_detail=place > 0) for place, diff in enumerate(diffs))
+        """Return this correction's `candidate` as a finished fix, with action, diffs and result."""
+        diffs = tuple(filter(None, map(_diff_for_object, self._by_object())))
+        rows = (replace(diff.row, is_detail=index > 0) for index, diff in enumerate(diffs))
         fix = Fix.of(candidate).with_description(capitalized(candidate.message), rows)
         return with_result(replace(fix, diffs=diffs), self.issue, self.before, self.after)
 
     def _by_object(self) -> Iterator[list[ReplacedPart]]:
+        """Yield the replacements in each object."""
         for name in dict.fromkeys(each.part.name for each in self.replacements):
             yield [each for each in self.replacements if each.part.name == name]
 
 
 def _rollout_of(issue: Issue, result: ChangeResult) -> SimulatedRollout | None:
-    rollouts = {each.worst.owner: each.worst for each in result.rollouts}
-    return next(filter(None, (rollouts.get(Owner(*name.parts)) for name in issue.objects)), None)
+    """Return the worst-case rollout of the first of the issue's workloads that has one."""
+    rollout_by_owner = {rollout.worst.owner: rollout.worst for rollout in result.rollouts}
+    for name in issue.objects:
+        if run := rollout_by_owner.get(Owner(*name.parts)):
+            return run
+    return None
 
 
 def rollout_outcome(issue: Issue, result: ChangeResult) -> Outcome | None:
@@ -189,7 +215,10 @@ def rollout_outcome(issue: Issue, result: ChangeResult) -> Outcome | None:
 
 
 def with_result(fix: Fix, issue: Issue, before: ChangeResult, after: ChangeResult) -> Fix:
-    """Add the rows on what the assessment of the change with a fix has shown."""
+    """Return the fix with a Result row, and with rows on the risks that it adds or leaves.
+
+    `before` is the assessment of the change as the user wrote it, and `after` is that with the fix.
+    """
     run = _rollout_of(issue, after)
     name = str(issue.objects[0]) if issue.objects else "it"
     if after.assessment.verdict is Verdict.OK:
@@ -202,68 +231,83 @@ def with_result(fix: Fix, issue: Issue, before: ChangeResult, after: ChangeResul
         result = "that refusal is gone"
     elif issue.topic is RiskTopic.DROPPED_FIELD:
         result = "the field is no longer dropped"
-    elif issue.code in _RESULTS:
-        result = _RESULTS[issue.code].format(name=name)
+    elif issue.code in _RESULT_BY_RISK:
+        result = _RESULT_BY_RISK[issue.code].format(name=name)
     else:
         result = f"the rollout of {name} completes" if run else "nothing gets stuck or stays short"
-    return fix.with_rows(result_row(result), *_what_is_left(before.assessment, after.assessment))
+    return fix.with_rows(
+        result_row(result), *_rows_on_other_issues(before.assessment, after.assessment)
+    )
 
 
-def _what_is_left(before: Assessment, after: Assessment) -> Iterator[Row]:
-    """Yield the risks and doubts that a fix adds, and the risks that it does not remove."""
-    known = {each.key for each in before.issues}
-    left = [risk for risk in after.risks if risk.key in known]
+def _rows_on_other_issues(before: Assessment, after: Assessment) -> Iterator[Row]:
+    """Yield rows on the risks and doubts that a fix adds, and the risks that it does not remove."""
+    earlier_keys = {issue.key for issue in before.issues}
+    remaining = [risk for risk in after.risks if risk.key in earlier_keys]
     yield from harm_rows(added_risks(before, after))
-    # The card has said that a rollout is held on purpose, and no correction is meant to end that.
-    held = [risk for risk in left if risk.code is RiskCode.HELD]
-    # The pods that a stuck rollout loses need no line of their own either.
-    stuck = {risk.workload for risk in left if risk.code is RiskCode.STUCK}
-    implied = [risk for risk in left if risk.effect and risk.workload in stuck]
-    yield from _left_rows([risk for risk in left if risk not in (*held, *implied)])
-    yield from (row.as_detail() for row in _left_rows([*held, *implied]))
-    yield from _few_rows(Label.UNSURE, [d.message for d in after.doubts if d.key not in known])
+
+    # Two kinds of remaining risks are only details. The answer has already said that a rollout is
+    # held on purpose, and no correction is meant to end that. And the pods that a stuck rollout
+    # loses follow from its being stuck.
+    held = [risk for risk in remaining if risk.code is RiskCode.HELD]
+    stuck_workloads = {risk.workload for risk in remaining if risk.code is RiskCode.STUCK}
+    implied = [risk for risk in remaining if risk.effect and risk.workload in stuck_workloads]
+    minor = [*held, *implied]
+    yield from _remaining_risk_rows([risk for risk in remaining if risk not in minor])
+    yield from (row.as_detail() for row in _remaining_risk_rows(minor))
+    new_doubts = [doubt.message for doubt in after.doubts if doubt.key not in earlier_keys]
+    yield from _limited_rows(Label.UNSURE, new_doubts)
 
 
-def _left_rows(risks: Sequence[Risk]) -> Iterator[Row]:
+def _remaining_risk_rows(risks: Sequence[Risk]) -> Iterator[Row]:
     clauses = [f"even then, {shared_clause(group)}" for group in grouped_risks(risks)]
-    return _few_rows(Label.NOTE, clauses)
+    return _limited_rows(Label.NOTE, clauses)
 
 
 def added_risks(before: Assessment, after: Assessment) -> list[Risk]:
     """Return the risks that a change has only with a fix."""
-    known = {risk.key for risk in before.risks}
-    return [risk for risk in after.risks if risk.key not in known]
+    earlier_keys = {risk.key for risk in before.risks}
+    return [risk for risk in after.risks if risk.key not in earlier_keys]
 
 
 def harm_rows(risks: Sequence[Risk]) -> Iterator[Row]:
     """Return a row for each risk that a fix adds. Workloads with the same risk share it."""
-    return _few_rows(Label.HARM, [shared_clause(group) for group in grouped_risks(risks)])
+    return _limited_rows(Label.HARM, [shared_clause(group) for group in grouped_risks(risks)])
 
 
-def _few_rows(label: Label, texts: list[str]) -> Iterator[Row]:
-    if rest := texts[_MAX_ROWS:]:
-        texts[_MAX_ROWS - 1] += f", and {len(rest)} more"
-    for place, text in enumerate(texts):
-        yield Row(label, text, is_detail=place >= _MAX_ROWS, is_replayed=True)
+def _limited_rows(label: Label, texts: list[str]) -> Iterator[Row]:
+    """Yield a row for each text. The first few are shown by default, and count the others."""
+    hidden_count = len(texts) - _MAX_ROWS
+    if hidden_count > 0:
+        texts[_MAX_ROWS - 1] += f", and {hidden_count} more"
+    for index, text in enumerate(texts):
+        yield Row(label, text, is_detail=index >= _MAX_ROWS, is_replayed=True)
 
 
-def _clause(replacements: Sequence[ReplacedPart]) -> str:
-    values = {(each.part.shown(each.part.new), each.value) for each in replacements}
+def _describe_replacements(replacements: Sequence[ReplacedPart]) -> str:
+    """Return one instruction for all the replacements, with the names of their objects."""
+    value_pairs = {(each.part.shown(each.part.new), each.value) for each in replacements}
     fields = {each.part.field for each in replacements}
-    if len(fields) > 1 and len(values) == 1:
-        wrong, right = min(values)
-        # A field that is only moved or renamed keeps its value.
+    if len(fields) > 1 and len(value_pairs) == 1:
+        # The same wrong value is in several fields. A field that is only moved or renamed keeps
+        # its value, and so does not fit this sentence.
+        ((wrong, right),) = value_pairs
         if wrong and right and wrong != right:
-            objects = join_few_names(
-                list(dict.fromkeys(str(each.part.name) for each in replacements))
-            )
+            object_names = dict.fromkeys(str(each.part.name) for each in replacements)
+            objects = join_few_names(list(object_names))
             return f"write {right} instead of {wrong} in {len(replacements)} fields of {objects}"
+
+    # The inner dicts are ordered sets.
     objects_by_clause: dict[str, dict[str, None]] = {}
-    for each in replacements:
-        objects_by_clause.setdefault(each.clause, {})[str(each.part.name)] = None
-    clauses = [f"{each} {join_few_names(list(names))}" for each, names in objects_by_clause.items()]
-    if rest := clauses[_MAX_ROWS:]:
-        clauses[_MAX_ROWS:] = [f"correct {format_count(len(rest), 'more field')} likewise"]
+    for replacement in replacements:
+        objects_by_clause.setdefault(replacement.clause, {})[str(replacement.part.name)] = None
+    clauses = [
+        f"{clause} {join_few_names(list(names))}" for clause, names in objects_by_clause.items()
+    ]
+    hidden_count = len(clauses) - _MAX_ROWS
+    if hidden_count > 0:
+        summary = f"correct {format_count(hidden_count, 'more field')} likewise"
+        clauses = [*clauses[:_MAX_ROWS], summary]
     return ", and ".join(clauses)
 
 
@@ -271,50 +315,61 @@ def _corrections(replacements: Sequence[ReplacedPart]) -> tuple[FieldCorrection,
     return tuple(correction for each in replacements for correction in each.corrections)
 
 
-def _step(own: Sequence[ReplacedPart], edit: CorrectChange) -> Step:
-    step = Step(edit.code, _clause(own), edit=replace(edit, corrections=_corrections(own)))
-    if (manifests := _old_and_new(own)) is None:
+def _step_for_object(replacements: Sequence[ReplacedPart], edit: CorrectChange) -> Step:
+    """Return the step for the replacements in one object, with a patch if that may be shown."""
+    message = _describe_replacements(replacements)
+    step = Step(edit.code, message, edit=replace(edit, corrections=_corrections(replacements)))
+    manifests = _old_and_new_manifest(replacements)
+    if manifests is None:
         return step
-    target = ObjectIdentity(*own[0].part.name.parts)
+    target = ObjectIdentity(*replacements[0].part.name.parts)
     return replace(step, target=target, patch=tuple(operations(*manifests)))
 
 
-def _diff(own: Sequence[ReplacedPart]) -> Diff | None:
-    name = own[0].part.name
-    manifests = _old_and_new(own)
+def _diff_for_object(replacements: Sequence[ReplacedPart]) -> Diff | None:
+    name = replacements[0].part.name
+    manifests = _old_and_new_manifest(replacements)
     return diff_of(f"{name.kind} {name.name}", *manifests) if manifests else None
 
 
-def _old_and_new(own: Sequence[ReplacedPart]) -> tuple[Any, Any] | None:
-    """Return one object's manifest without and with the fix; None if that may show a secret."""
-    part = own[0].part
+def _old_and_new_manifest(replacements: Sequence[ReplacedPart]) -> tuple[Any, Any] | None:
+    """Return one object's manifest without and with the replacements.
+
+    Return None if there is no manifest or no field to compare, or if a value may be secret.
+    """
+    part = replacements[0].part
     manifest = part.write.named and part.write.named.manifest
-    values = (
-        (replace(each.part, path=each.corrections[0].path), v)
-        for each in own
-        for v in (each.part.new, each.corrections[0].value)
-    )
-    if not (manifest and part.path and all(of.may_show(value) for of, value in values)):
+    if not (manifest and part.path):
         return None
-    return dict(manifest), corrected(dict(manifest), part.name, _corrections(own))
+    for replacement in replacements:
+        correction = replacement.corrections[0]
+        corrected_field = replace(replacement.part, path=correction.path)
+        if not all(map(corrected_field.may_show, (replacement.part.new, correction.value))):
+            return None
+    return dict(manifest), corrected(dict(manifest), part.name, _corrections(replacements))
 
 
 def keep_volumes(parts: Sequence[ChangePart], cluster: Snapshot) -> Iterator[Candidate]:
-    """Yield the fix that lets the volumes of deleted claims outlive them."""
-    claims = (part.write.old for part in parts if part.is_deletion)
-    bound = (each.spec.volume_name for each in claims if isinstance(each, PersistentVolumeClaim))
-    volumes = filter(None, (cluster.get(PersistentVolume, name) for name in bound))
-    names = [
-        each.name for each in volumes if each.spec.persistent_volume_reclaim_policy == "Delete"
-    ]
+    """Yield the fix that keeps the volumes of the claims which these parts delete."""
+    names = []
+    for part in parts:
+        claim = part.write.old
+        if not (part.is_deletion and isinstance(claim, PersistentVolumeClaim)):
+            continue
+        volume = cluster.get(PersistentVolume, claim.spec.volume_name)
+        if volume and volume.spec.persistent_volume_reclaim_policy == "Delete":
+            names.append(volume.name)
+    # A cluster that kschedx has only assumed has no real volumes to patch.
     if not names or cluster.assumed_nodes:
         return
     patch = compact_json({"spec": {"persistentVolumeReclaimPolicy": "Retain"}})
     step = ManualStep(
         f"First set the reclaim policy of {noun_and_names('volume', names)} to Retain",
-        (Row(Label.HARM, _UNBOUND),),
+        (Row(Label.HARM, _RETAINED_VOLUME_HARM),),
         command=join_commands(kubectl("patch", "pv", name, "-p", patch) for name in names),
         result=f"the data stays in {inflect(len(names), 'a released volume', 'released volumes')}",
         remedy=RemedyKind.CORRECT_VALUE,
     )
-    yield replace(Candidate.of_manual_step(step), keeps_purpose=True, drawbacks=(_UNBOUND,))
+    yield replace(
+        Candidate.of_manual_step(step), keeps_purpose=True, drawbacks=(_RETAINED_VOLUME_HARM,)
+    )

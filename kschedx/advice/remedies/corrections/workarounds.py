@@ -1,8 +1,13 @@
-"""The ways to apply a refused change of a workload all the same, each tried in a simulation.
+"""Finds commands after which the API server accepts a workload's refused manifest.
 
-Adopting the old pods needs a new selector that matches them. Deleting them once the new ones are
-Ready needs room for both, and does not work with `Recreate`, `OnDelete` or a shared claim for one
-node.
+A change of an immutable field, such as a selector, needs the workload to be recreated. The gentlest
+way is to delete it with `--cascade=orphan`, so that the new workload adopts the old pods. That
+needs a new selector that matches them. The next way is to delete the old pods once the new ones are
+Ready. That needs room for both, and does not work with `Recreate`, `OnDelete` or a shared
+ReadWriteOnce claim. The last way is to delete the pods first. A simulation decides which way works.
+
+An `ApplyPlan` has the writes with which a tool applies the manifests, and a `Target` is one
+workload among them.
 
 Upstream: pkg/controller/statefulset/stateful_set_utils.go, storageMatches (v1.35.4).
 """
@@ -55,116 +60,148 @@ class _Workaround(Record):
     """What the commands cost beyond what the user has asked for."""
 
     def candidate(self, world: World | None) -> Candidate:
-        """Return it with its outcome. `world` is its simulation, unless that was not decided."""
+        """Return the workaround as a fix.
+
+        `world` is the end state of its simulation; None if the simulation could not decide.
+        """
         is_pod = isinstance(self.target.item, Pod)
         step = WorkAroundRefusal(
             self.action, command=self.commands[0], remedy=self.remedy, is_for_pod=is_pod
         )
-        steps = [replace(step, command=each).instructions for each in self.commands]
-        steps.insert(len(steps) - bool(self.orphans), APPLY)
-        found = Candidate((step,), steps=tuple(steps), drawbacks=self.drawbacks, notes=self.rows)
+        steps = [replace(step, command=command).instructions for command in self.commands]
+        # The apply comes last, unless a command then has to delete the orphaned pods.
+        apply_index = len(steps) - 1 if self.orphans else len(steps)
+        steps.insert(apply_index, APPLY)
+        fix = Candidate((step,), steps=tuple(steps), drawbacks=self.drawbacks, notes=self.rows)
         if world is None:
-            return replace(found, replayed=False)
+            return replace(fix, replayed=False)
         context = Wording(world.initial.cluster, self.target.shown.namespace, Pod())
-        return replace(found, context=context).with_outcome(read_outcome(world, self.target.owner))
+        return replace(fix, context=context).with_outcome(read_outcome(world, self.target.owner))
 
 
 def workarounds(plan: ApplyPlan, control_plane: ControlPlane) -> Mapping[ObjectName, Candidate]:
-    """Return the gentlest way that works for each workload with a refused change.
+    """Return the gentlest workaround that works for each workload with a refused change.
 
-    All are simulated together, because they compete for room and may need each other's pods.
+    All are simulated together, because they compete for room and may need each other's pods. If
+    none works for a workload, its fix is to keep the old value.
     """
-    left = {t.shown: candidates for t in plan.targets if (candidates := list(_candidates(t, plan)))}
-    while left:
-        tried = {name: candidates[0] for name, candidates in left.items()}
-        applied = ManifestApply.of(_followed(plan, tried), control_plane).simulate().rolled_out
-        failed = [name for name, workaround in tried.items() if not _works(workaround, applied)]
-        if not any(left[name][1:] for name in failed):
-            return {name: _fix(workaround, applied) for name, workaround in tried.items()}
-        left |= {name: left[name][1:] or left[name] for name in failed}
-    return {}
+    remaining: dict[ObjectName, list[_Workaround]] = {}
+    for target in plan.targets:
+        if choices := list(_possible_workarounds(target, plan)):
+            remaining[target.shown] = choices
+    if not remaining:
+        return {}
+
+    while True:
+        chosen = {name: choices[0] for name, choices in remaining.items()}
+        applied = (
+            ManifestApply.of(_plan_after_commands(plan, chosen), control_plane)
+            .simulate()
+            .rolled_out
+        )
+        failed = [name for name, workaround in chosen.items() if not _works(workaround, applied)]
+        with_other_choice = [name for name in failed if len(remaining[name]) > 1]
+        if not with_other_choice:
+            return {name: _as_fix(workaround, applied) for name, workaround in chosen.items()}
+        for name in with_other_choice:
+            remaining[name].pop(0)
 
 
-def _followed(plan: ApplyPlan, candidates: Mapping[ObjectName, _Workaround]) -> ApplyPlan:
-    """Return the change as it is delivered after the first commands of each way."""
-    beside = {
-        name: workaround.orphans for name, workaround in candidates.items() if workaround.orphans
+def _plan_after_commands(plan: ApplyPlan, chosen: Mapping[ObjectName, _Workaround]) -> ApplyPlan:
+    """Return the plan for the cluster after the workarounds' commands that precede the apply."""
+    orphans_by_workload = {
+        name: workaround.orphans for name, workaround in chosen.items() if workaround.orphans
     }
-    gone = [t.before for t in plan.targets if t.before and t.shown in beside]
+    deleted_without_pods = [
+        target.before
+        for target in plan.targets
+        if target.before and target.shown in orphans_by_workload
+    ]
     orphans = (
         replace(pod, metadata=replace(pod.metadata, owner_references=()))
-        for pods in beside.values()
+        for pods in orphans_by_workload.values()
         for pod in pods
     )
     targets = tuple(
-        candidates[t.shown].target if t.shown in candidates else t for t in plan.targets
+        chosen[target.shown].target if target.shown in chosen else target for target in plan.targets
     )
-    before = delete_objects(plan.before, gone).with_objects(orphans)
+    before = delete_objects(plan.before, deleted_without_pods).with_objects(orphans)
     # Unlike a deploy tool, the commands wait until the pods that they delete are gone.
-    deleted = [
-        workaround.target.replaces
-        for workaround in candidates.values()
-        if workaround.target.replaces
+    deleted_with_pods = [
+        workaround.target.replaces for workaround in chosen.values() if workaround.target.replaces
     ]
-    return replace(plan, before=without_pods_of(deleted, before), targets=targets)
+    return replace(plan, before=without_pods_of(deleted_with_pods, before), targets=targets)
 
 
 def _works(workaround: _Workaround, applied: SimulatedApply) -> bool:
-    displaces = bool(workaround.orphans and applied.world.evictions)
+    """Return whether the workload is accepted and all its pods run.
+
+    A workaround that keeps the old pods beside the new ones also fails if any pod is evicted.
+    """
+    evicts_pods = bool(workaround.orphans and applied.world.evictions)
     is_admitted = workaround.target.shown not in applied.scenario.refused
-    return is_admitted and applied.all_run([workaround.target]) and not displaces
+    return is_admitted and applied.all_run([workaround.target]) and not evicts_pods
 
 
-def _fix(workaround: _Workaround, applied: SimulatedApply) -> Candidate:
-    subjects = {
+def _as_fix(workaround: _Workaround, applied: SimulatedApply) -> Candidate:
+    """Return the workaround as a fix, or, if it surely fails, the fix that keeps the old value."""
+    workload_and_pods = {
         str(workaround.target.owner),
         *(live.key for live in applied.pods(workaround.target)),
     }
-    is_known = applied.world.settled and subjects.isdisjoint(applied.world.not_checked)
-    if _works(workaround, applied) or not is_known:
-        return workaround.candidate(applied.world if is_known else None)
+    is_decided = applied.world.settled and workload_and_pods.isdisjoint(applied.world.not_checked)
+    if _works(workaround, applied) or not is_decided:
+        return workaround.candidate(applied.world if is_decided else None)
     note = f"the pods would not become Ready if you recreated the {workaround.target.shown.kind}"
     return keep_old_value(Row(Label.NOTE, note))
 
 
-def _candidates(target: Target, plan: ApplyPlan) -> Iterator[_Workaround]:
-    """Yield the ways out for a workload, the gentlest first."""
+def _possible_workarounds(target: Target, plan: ApplyPlan) -> Iterator[_Workaround]:
+    """Yield the possible workarounds for a workload of a built-in kind, the gentlest first."""
     before = target.before
     if before is None or BY_TYPE[type(before)].custom or target.why_not_simulated:
         return
-    if any(invalid.needs_recreation for invalid in target.refused):
-        manifest = plan.manifests.written.all(type(before))[key_of(before)]
-        candidates = (
-            workaround
-            for workaround in _recreations(target, before, manifest, plan)
-            if all(workaround.commands)
-        )
-        yield from (_with_claims(workaround, before, manifest, plan) for workaround in candidates)
+    if not any(invalid.needs_recreation for invalid in target.refused):
+        yield from _strategy_patches(target, plan)
         return
-    if any(each.field.endswith(".type") for each in target.refused):
+    manifest = plan.manifests.written.all(type(before))[key_of(before)]
+    for workaround in _recreations(target, before, manifest, plan):
+        # A command is empty if it cannot be written, as when no selector matches just the old pods.
+        if all(workaround.commands):
+            yield _with_claim_expansion(workaround, before, manifest, plan)
+
+
+def _strategy_patches(target: Target, plan: ApplyPlan) -> Iterator[_Workaround]:
+    """Yield a patch for a strategy whose new type does not allow the stored `rollingUpdate`.
+
+    The manifest does not have that field, but the apply does not remove it either.
+    """
+    if any(invalid.field.endswith(".type") for invalid in target.refused):
         return  # the patch would be refused too
     written = plan.manifests.written.original(target.item)
-    for field in (invalid.field for invalid in target.refused if invalid.has_workaround):
-        if not value_at(written, field):
-            strategy = field.removesuffix(".rollingUpdate")
-            name = target.shown
-            value = {"type": value_at(written, f"{strategy}.type")}
-            patch = [{"op": "replace", "path": f"/{strategy.replace('.', '/')}", "value": value}]
-            action = "Patch the strategy before you apply, which restarts no pod"
-            how = "helm upgrade --server-side=false, and --client-side here"
-            if ARGO_CD_SERVER_SIDE.is_in(plan.manifests.documents[name.parts].item.metadata):
-                how = "the sync option ServerSideApply=false on this object"
-            other_way = f"or set rollingUpdate to null and apply client-side, with {how}"
-            command = patch_command(name.kind, name.namespace, name.name, patch)
-            is_flux = plan.manifests.deployer(name.parts).is_server_side
-            notes = () if is_flux else (Row(Label.NOTE, other_way),)
-            yield _Workaround(target, action, notes, (command,), remedy=RemedyKind.CORRECT_VALUE)
+    name = target.shown
+    for invalid in target.refused:
+        if not invalid.has_workaround or value_at(written, invalid.field):
+            continue
+        strategy = invalid.field.removesuffix(".rollingUpdate")
+        value = {"type": value_at(written, f"{strategy}.type")}
+        patch = [{"op": "replace", "path": f"/{strategy.replace('.', '/')}", "value": value}]
+        action = "Patch the strategy before you apply, which restarts no pod"
+        how = "helm upgrade --server-side=false, and --client-side here"
+        if ARGO_CD_SERVER_SIDE.is_in(plan.manifests.documents[name.parts].item.metadata):
+            how = "the sync option ServerSideApply=false on this object"
+        other_way = f"or set rollingUpdate to null and apply client-side, with {how}"
+        command = patch_command(name.kind, name.namespace, name.name, patch)
+        # The other way is no option for a deploy tool that is known to apply server-side.
+        is_server_side = plan.manifests.deployer(name.parts).is_server_side
+        notes = () if is_server_side else (Row(Label.NOTE, other_way),)
+        yield _Workaround(target, action, notes, (command,), remedy=RemedyKind.CORRECT_VALUE)
 
 
-def _with_claims(
+def _with_claim_expansion(
     workaround: _Workaround, before: Object, manifest: Object, plan: ApplyPlan
 ) -> _Workaround:
-    """Add what becomes of the existing claims, and the commands that expand them."""
+    """Add rows on what becomes of the workload's existing claims, and commands that expand them."""
     old = as_rollable(before)
     new = as_rollable(manifest)
     if old is None or new is None:
@@ -184,58 +221,95 @@ def _with_claims(
 def _recreations(
     target: Target, before: Object, manifest: Object, plan: ApplyPlan
 ) -> Iterator[_Workaround]:
-    item = apply_defaults(manifest, plan.sync.release)
+    """Yield the ways to delete the stored object `before` and create it anew, gentlest first."""
+    recreated = apply_defaults(manifest, plan.sync.release)
     name = target.shown
-    fresh = Target(item, None, name, target.place, NEW)
-    where = f"{name.kind.lower()}/{name.name}", "-n", name.namespace
-    start = f"Delete the {name.kind}"
+    as_new_object = Target(recreated, None, name, target.place, NEW)
     old = as_rollable(before)
-    new = as_rollable(item)
+    new = as_rollable(recreated)
     if old is None or new is None:
-        action = f"Use another name, or delete the {name.kind} before you apply"
-        command = kubectl("delete", *where, "--cascade=foreground")
-        deletion = _Workaround(replace(fresh, replaces=before), action, (), (command,))
-        if isinstance(before, Workload) and before.has_ended:
-            row = Row(Label.NOTE, "the Job has ended. Its logs are deleted, and it runs again")
-            yield replace(deletion, rows=(row,))
-        else:
-            stops = "deleting it stops it, and the new one starts from the beginning"
-            yield replace(deletion, drawbacks=(stops,))
+        yield _recreate_job_or_pod(as_new_object, before)
         return
-    shrinks: tuple[str, ...] = ()
-    if replicas_of(new) < (count := replicas_of(target.item)):
-        shrinks = (f"it is scaled down, unless you first set replicas to {count}",)
-    orphan = kubectl("delete", *where, "--cascade=orphan")
+
+    # A recreated workload gets the manifest's replicas, even if it had been scaled up.
+    replicas = replicas_of(target.item)
+    scale_down: tuple[str, ...] = ()
+    if replicas_of(new) < replicas:
+        scale_down = (f"it is scaled down, unless you first set replicas to {replicas}",)
+    delete_without_pods = kubectl("delete", *_kubectl_arguments(name), "--cascade=orphan")
     pods = _OldPods.of(old, plan)
-    keeping = f"{start} without its pods"
-    is_rolled = new.replaces_pods and new.template != old.template
-    then = "and replaces them as in any rollout" if is_rolled else "which keep running"
-    adopts = Row(Label.RESULT, f"the new {name.kind} adopts the pods, {then}")
-    # The controller keeps trying to add a new claim to an old pod, and never replaces that pod.
+    rolls_out = new.replaces_pods and new.template != old.template
+    then = "and replaces them as in any rollout" if rolls_out else "which keep running"
+    adoption = Row(Label.RESULT, f"the new {name.kind} adopts the pods, {then}")
+
+    # The old pods cannot stay if there is a new claim template. The controller would keep trying to
+    # add the claim to an old pod, and never replace that pod.
     if _claim_names(new) <= _claim_names(old):
-        if _selects(new, old):
+        if _selects_old_pods(new, old):
             yield _Workaround(
-                target, f"{keeping} before you apply", (adopts,), (orphan,), drawbacks=shrinks
+                target,
+                f"Delete the {name.kind} without its pods before you apply",
+                (adoption,),
+                (delete_without_pods,),
+                drawbacks=scale_down,
             )
         elif new.has_ordinals:
+            # A StatefulSet's new pods need the names of the old ones, so both cannot run at once.
             labels = (f"{key}={value}" for key, value in new.template.metadata.labels.items())
             relabel = pods.command("label", "pods", *sorted(labels), "--overwrite")
-            action = f"{keeping} and give them the new labels before you apply"
-            yield _Workaround(target, action, (adopts,), (orphan, relabel), drawbacks=shrinks)
+            yield _Workaround(
+                target,
+                f"Delete the {name.kind} without its pods and give them the new labels "
+                "before you apply",
+                (adoption,),
+                (delete_without_pods, relabel),
+                drawbacks=scale_down,
+            )
         elif pods.items and _may_overlap(old, new, plan):
             cleanup = pods.command("delete", "pods" if new.one_per_node else "replicasets")
-            later = join_commands((kubectl("rollout", "status", *where), cleanup))
-            action = f"{keeping}, apply, and then delete the old pods"
-            yield _Workaround(fresh, action, (), (orphan, later), pods.items, drawbacks=shrinks)
-    # Deleting a StatefulSet together with its pods may delete its claims.
-    commands = (orphan, pods.command("delete", "pods"))
+            wait = kubectl("rollout", "status", *_kubectl_arguments(name))
+            yield _Workaround(
+                as_new_object,
+                f"Delete the {name.kind} without its pods, apply, and then delete the old pods",
+                (),
+                (delete_without_pods, join_commands((wait, cleanup))),
+                orphans=pods.items,
+                drawbacks=scale_down,
+            )
+
+    commands: tuple[str, ...]
+    if old.has_ordinals:
+        # Deleting a StatefulSet together with its pods may delete its claims.
+        commands = (delete_without_pods, pods.command("delete", "pods"))
+    else:
+        commands = (kubectl("delete", *_kubectl_arguments(name), "--cascade=foreground"),)
     yield _Workaround(
-        replace(fresh, replaces=before),
-        f"{start} and its pods before you apply",
+        replace(as_new_object, replaces=before),
+        f"Delete the {name.kind} and its pods before you apply",
         (),
-        commands if old.has_ordinals else (kubectl("delete", *where, "--cascade=foreground"),),
-        drawbacks=("downtime, as the new pods cannot take over while the old ones run", *shrinks),
+        commands,
+        drawbacks=(
+            "downtime, as the new pods cannot take over while the old ones run",
+            *scale_down,
+        ),
     )
+
+
+def _recreate_job_or_pod(as_new_object: Target, before: Object) -> _Workaround:
+    """Return the workaround for a kind that has no rollouts: to delete the stored object first."""
+    name = as_new_object.shown
+    action = f"Use another name, or delete the {name.kind} before you apply"
+    command = kubectl("delete", *_kubectl_arguments(name), "--cascade=foreground")
+    deletion = _Workaround(replace(as_new_object, replaces=before), action, (), (command,))
+    if isinstance(before, Workload) and before.has_ended:
+        row = Row(Label.NOTE, "the Job has ended. Its logs are deleted, and it runs again")
+        return replace(deletion, rows=(row,))
+    drawback = "deleting it stops it, and the new one starts from the beginning"
+    return replace(deletion, drawbacks=(drawback,))
+
+
+def _kubectl_arguments(name: ObjectName) -> tuple[str, ...]:
+    return f"{name.kind.lower()}/{name.name}", "-n", name.namespace
 
 
 class _OldPods(Record):
@@ -248,39 +322,71 @@ class _OldPods(Record):
 
     @staticmethod
     def of(old: Rollable, plan: ApplyPlan) -> "_OldPods":
-        near = [pod for pod in plan.before.all(Pod).values() if pod.namespace == old.namespace]
-        left = delete_objects(plan.before, [old]).all(Pod)
-        items = [pod for pod in near if left.get(pod.key) is not pod]
-        labels = old.template.metadata.labels.items()
-        shared = {k: v for k, v in labels if all(pod.labels.get(k) == v for pod in items)}
-        used = set(old.template.metadata.labels).union(*(pod.labels for pod in items))
-        others = [pod.labels for pod in near if left.get(pod.key) is pod and not pod.terminating]
-        others += [t.template.metadata.labels for t in plan.targets if _is_beside(t, old)]
-        alike = [other for other in others if shared.items() <= other.items()]
-        apart = {min(other.keys() - used, default="") for other in alike}
-        words = (
-            *(f"{k}={v}" for k, v in sorted(shared.items())),
-            *(f"!{k}" for k in sorted(apart)),
+        in_namespace = [
+            pod for pod in plan.before.all(Pod).values() if pod.namespace == old.namespace
+        ]
+        # The workload's pods are those that its deletion would remove or change.
+        after_deletion = delete_objects(plan.before, [old]).all(Pod)
+        own_pods = []
+        labels_of_others: list[Mapping[str, str]] = []
+        for pod in in_namespace:
+            if after_deletion.get(pod.key) is not pod:
+                own_pods.append(pod)
+            elif not pod.terminating:
+                labels_of_others.append(pod.labels)
+        for target in plan.targets:
+            if _may_have_pods_beside(target, old):
+                labels_of_others.append(target.template.metadata.labels)
+        return _OldPods(
+            own_pods, old.namespace, _exclusive_selector(old, own_pods, labels_of_others)
         )
-        return _OldPods(items, old.namespace, ",".join(words) if shared and all(apart) else "")
 
-    def command(self, verb: str, kind: str, *more: str) -> str:
-        place = "-n", self.namespace, "-l", self.selector
-        return self.selector and kubectl(verb, kind, *place, *more)
-
-
-def _is_beside(target: Target, old: Rollable) -> bool:
-    """Return whether the target's new pods may exist while those of `old` are selected."""
-    return target.item.namespace == old.namespace and not (
-        target.before is old and old.has_ordinals
-    )
+    def command(self, verb: str, kind: str, *arguments: str) -> str:
+        """Return a kubectl command for the objects that `selector` matches; empty without one."""
+        if not self.selector:
+            return ""
+        return kubectl(verb, kind, "-n", self.namespace, "-l", self.selector, *arguments)
 
 
-def _claim_names(item: Rollable) -> set[str]:
-    return {template.metadata.name for template in item.claim_templates}
+def _exclusive_selector(
+    old: Rollable, pods: Sequence[Pod], labels_of_others: Sequence[Mapping[str, str]]
+) -> str:
+    """Return a selector that matches the workload's `pods` but no other; empty if none is found."""
+    template_labels = old.template.metadata.labels
+    common_labels = {}
+    for key, value in template_labels.items():
+        if all(pod.labels.get(key) == value for pod in pods):
+            common_labels[key] = value
+    if not common_labels:
+        return ""
+
+    # Another pod that has all these labels is excluded by a key that only it has.
+    own_keys = set(template_labels).union(*(pod.labels for pod in pods))
+    excluded_keys: set[str] = set()
+    for labels in labels_of_others:
+        if common_labels.items() <= labels.items():
+            extra_key = min(labels.keys() - own_keys, default="")
+            if not extra_key:
+                return ""
+            excluded_keys.add(extra_key)
+    terms = [f"{key}={value}" for key, value in sorted(common_labels.items())]
+    terms += [f"!{key}" for key in sorted(excluded_keys)]
+    return ",".join(terms)
 
 
-def _selects(new: Rollable, old: Rollable) -> bool:
+def _may_have_pods_beside(target: Target, old: Rollable) -> bool:
+    """Return whether the target's new pods may exist when a command selects the pods of `old`."""
+    # The commands for a StatefulSet's old pods run before the apply creates its new ones.
+    is_same_stateful_set = target.before is old and old.has_ordinals
+    return target.item.namespace == old.namespace and not is_same_stateful_set
+
+
+def _claim_names(workload: Rollable) -> set[str]:
+    return {template.metadata.name for template in workload.claim_templates}
+
+
+def _selects_old_pods(new: Rollable, old: Rollable) -> bool:
+    """Return whether the new selector matches the labels of the old pods."""
     try:
         return parse(new.selector).matches(old.template.metadata.labels)
     except SelectorError:
@@ -294,7 +400,8 @@ def _may_overlap(old: Rollable, new: Rollable, plan: ApplyPlan) -> bool:
     """
     if not new.replaces_pods or new.recreates:
         return False
-    claims = plan.manifests.written if plan.before.assumed_nodes else plan.before
+    # If the cluster is only assumed, the claims in the manifests stand in for the real ones.
+    snapshot = plan.manifests.written if plan.before.assumed_nodes else plan.before
     shared = set(named_claims(old.template.spec)).intersection(named_claims(new.template.spec))
-    found = (claims.get(PersistentVolumeClaim, f"{old.namespace}/{name}") for name in shared)
-    return all(claim and SHARED_MODES.intersection(claim.spec.access_modes) for claim in found)
+    claims = (snapshot.get(PersistentVolumeClaim, f"{old.namespace}/{name}") for name in shared)
+    return all(claim and SHARED_MODES.intersection(claim.spec.access_modes) for claim in claims)

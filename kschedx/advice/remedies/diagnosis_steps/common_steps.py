@@ -1,4 +1,9 @@
-"""The steps that any diagnosis can end in: to wait, to recreate the pod, and a last resort."""
+"""Builds the manual steps that several diagnoses share, such as "wait" or "recreate the pod".
+
+A `ManualStep` is advice that no simulation can test. It has an instruction, and may have a command,
+notes, and a check: a read-only command with what to look for in its output. The `Evidence` is all
+that is known about the pod and its cluster.
+"""
 
 from collections.abc import Iterator
 from functools import partial
@@ -47,21 +52,27 @@ _NEEDS_NO_STEP: Final = (
     Situation.FITS_NOW,
     Situation.FINISHED,
 )
+"""The situations in which nobody has to act, so that the pod gets no general advice."""
 
 
 def wait_step(evidence: Evidence) -> ManualStep | None:
-    """Return the step to wait, if the forecast is that the pod gets a node by itself."""
+    """Return the step to wait for a preemption or a new node; None if neither will come."""
     if not is_worth_waiting(evidence):
         return None
     preemption = evidence.preemption
     if preemption is not None and preemption.verdict is PreemptionVerdict.WOULD_EVICT:
-        lost = [v.pod.key for v in preemption.victims if not v.pod.owner and not v.terminating]
-        save = f"nothing recreates {name_pods(lost, evidence)}, so save what you need"
-        notes = [Row(Label.NOTE, save)] if lost else []
+        bare_victims = [
+            victim.pod.key
+            for victim in preemption.victims
+            if not victim.pod.owner and not victim.terminating
+        ]
+        warning = f"nothing recreates {name_pods(bare_victims, evidence)}, so save what you need"
+        notes = [Row(Label.NOTE, warning)] if bare_victims else []
         return advise_waiting("Wait for the preemption", *notes)
+    # Only a pod that the answer explains in full gets a simulation, which counts the new nodes.
     outcome = evidence.waiting_outcome if evidence.is_featured else None
-    count = max(outcome.added_count, 1) if outcome else 1
-    return advise_waiting(f"Wait for the new {inflect(count, 'node', 'nodes')}")
+    node_count = max(outcome.added_count, 1) if outcome else 1
+    return advise_waiting(f"Wait for the new {inflect(node_count, 'node', 'nodes')}")
 
 
 def advise_waiting(action: str, *notes: Row) -> ManualStep:
@@ -75,23 +86,29 @@ def recreate_step(
     verb: str = "Delete",
     result: str = "a new pod starts afresh",
 ) -> ManualStep:
-    """Return the step that deletes the pod and has it created again, with its risk."""
+    """Return the step that deletes the pod and has it created again, with notes on the risks.
+
+    The instruction begins with `verb`, and `result` says what it achieves.
+    """
     pod = evidence.pod
     owner = evidence.pod.metadata.controller
-    step = partial(ManualStep, result=result, remedy=RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM)
+    make_step = partial(ManualStep, result=result, remedy=RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM)
     if owner is None:
+        # Nothing recreates this pod, so the command has to do it, or else the user.
         command = recreate_command(pod, (), evidence.snapshot) if evidence.exists else ""
         if not command:
-            save = checks.manifest("pod", pod.key, "its manifest. Save it, as it has no controller")
-            return step(f"{verb} the pod and create it again", notes).with_check(save)
-        return step(f"{verb} the pod and create it again", notes, command)
+            check = checks.manifest(
+                "pod", pod.key, "its manifest. Save it, as it has no controller"
+            )
+            return make_step(f"{verb} the pod and create it again", notes).with_check(check)
+        return make_step(f"{verb} the pod and create it again", notes, command)
     kind = workload_kind(owner)
     if kind.runs_to_completion:
         notes += (Row(Label.HARM, "can count as a failure, and fail the Job at its backoffLimit"),)
     elif not kind.recreates_deleted_pods and not operator_of_pod(pod, evidence.snapshot):
         notes += (Row(Label.UNSURE, f"whether its {owner.kind} replaces a deleted pod, or fails"),)
     action = f"{verb} the pod, so that {evidence.workload_of(pod)} recreates it"
-    return step(action, notes, delete_command([pod.key]), deleted_pods=(pod.key,))
+    return make_step(action, notes, delete_command([pod.key]), deleted_pods=(pod.key,))
 
 
 def edit_step(
@@ -101,11 +118,13 @@ def edit_step(
     result: str = "this no longer blocks the pod",
     is_sure: bool = False,
 ) -> ManualStep:
-    """Return the advice to correct a value in the template."""
+    """Return the advice to make an edit in the pod's template, such as correcting a value.
+
+    Unless `is_sure` is set, the instruction ends with "if that is meant".
+    """
     proviso = "" if is_sure else ", if that is meant"
-    action = capitalized(
-        f"{edit.message} in {evidence.subject_name or evidence.own_workload}{proviso}"
-    )
+    workload = evidence.subject_name or evidence.own_workload
+    action = capitalized(f"{edit.message} in {workload}{proviso}")
     return ManualStep(
         action,
         notes,
@@ -117,52 +136,59 @@ def edit_step(
 
 
 def inclusion_steps(
-    action: str, item: Workload, node: NodeView, result: str = "", proviso: str = ""
+    action: str, workload: Workload, node: NodeView, result: str = "", proviso: str = ""
 ) -> Iterator[ManualStep]:
     """Yield the advice that lets a DaemonSet run on a node which it excludes.
 
-    `action` is for a rule other than its nodeSelector, which has a step for each side.
+    If its nodeSelector excludes the node, the steps correct the selector or label the node.
+    Otherwise there is one step, with the instruction `action`. `proviso` ends every instruction.
     """
     step = ManualStep(f"{action}{proviso}", result=result, remedy=RemedyKind.CORRECT_VALUE)
-    for key, value in item.template.spec.node_selector.items():
-        if (has := node.labels.get(key)) == value:
+    for key, selected_value in workload.template.spec.node_selector.items():
+        node_value = node.labels.get(key)
+        if node_value == selected_value:
             continue
-        if has is not None:
-            name = object_name(item)
+        if node_value is not None:
+            name = object_name(workload)
             path = "spec.template.spec.nodeSelector"
             yield replace(
                 step,
                 action=f"Correct the nodeSelector of {name}{proviso}",
-                diff=diff_of(name, {key: value}, {key: has}, path),
-                is_guess=item.metadata.controller is not None,  # its operator has written it
+                diff=diff_of(name, {key: selected_value}, {key: node_value}, path),
+                is_guess=workload.metadata.controller is not None,  # an operator wrote the selector
             )
-        overwrite = () if has is None else ("--overwrite",)
+        overwrite = () if node_value is None else ("--overwrite",)
         yield replace(
             step,
-            action=f"Label {node.name} with {key}={value}{proviso}",
+            action=f"Label {node.name} with {key}={selected_value}{proviso}",
             notes=(Row(Label.ASK, f"{NODE_OWNER}, whether {node.name} is meant for it"),),
-            command=kubectl("label", "nodes", node.name, f"{key}={value}", *overwrite),
+            command=kubectl("label", "nodes", node.name, f"{key}={selected_value}", *overwrite),
             remedy=RemedyKind.OPEN_NODE,
         )
         return
-    key = f"{item.namespace}/{item.name}"
+    workload_key = f"{workload.namespace}/{workload.name}"
     yield step.with_check(
-        checks.manifest(item.kind_name.lower(), key, "its affinity and its tolerations")
+        checks.manifest(
+            workload.kind_name.lower(), workload_key, "its affinity and its tolerations"
+        )
     )
 
 
 def with_node_label(step: ManualStep, key: str) -> ManualStep:
-    """Add the command that gives a node a label whose value only its owner knows."""
-    each = Row(Label.NOTE, "run it for each node, with the value for that node")
+    """Give the step a command that sets the label `key`, with placeholders for node and value."""
+    note = Row(Label.NOTE, "run it for each node, with the value for that node")
     command = kubectl("label", "nodes", "NODE", f"{key}=VALUE")
-    return replace(step, notes=(*step.notes, each), command=command)
+    return replace(step, notes=(*step.notes, note), command=command)
 
 
 def with_out_of_service(step: ManualStep, node: str) -> ManualStep:
-    """Add the taint that detaches the volumes of a node without asking its kubelet."""
-    later = Row(Label.NOTE, "remove the taint once the node has recovered")
+    """Give the step the command that taints a node out-of-service, once it is powered off.
+
+    That taint detaches the node's volumes without asking its kubelet.
+    """
+    note = Row(Label.NOTE, "remove the taint once the node has recovered")
     command = kubectl("taint", "nodes", node, f"{_OUT_OF_SERVICE}=nodeshutdown:NoExecute")
-    step = replace(step, notes=(*step.notes, later))
+    step = replace(step, notes=(*step.notes, note))
     return step.after(f"until the machine of {node} is powered off", command)
 
 
@@ -186,7 +212,7 @@ def last_resort_steps(evidence: Evidence) -> Iterator[ManualStep]:
     if pod.spec.node_name or situation in _NEEDS_NO_STEP or evidence.gets_new_node:
         return
     shortage = evidence.shortage
-    left = evidence.funnel.left
+    rejections = evidence.funnel.left
     if shortage is not None and not shortage.too_small:
         room = "a pod slot" if shortage.resource == PODS else evidence.unit(shortage.resource).noun
         yield ManualStep(
@@ -197,34 +223,45 @@ def last_resort_steps(evidence: Evidence) -> Iterator[ManualStep]:
             look_for="its largest pods, under Non-terminated Pods",
             remedy=RemedyKind.STOP_OTHER,
         )
-    elif situation is Situation.PLACEMENT_EXCLUDES_ALL and any(group.cause for group in left):
-        return  # no change of a rule or a node has worked, and the card has a Check
+    elif situation is Situation.PLACEMENT_EXCLUDES_ALL and any(group.cause for group in rejections):
+        return  # no change of a rule or a node has worked, and the answer has a Check row already
     elif quoted_reason(pod) or latest_event(evidence.snapshot, pod) or evidence.has_no_events:
-        pods = "pods", "-n", "kube-system", "-l", "component=kube-scheduler"
-        check = checks.get(*pods, look_for="its pod. If there is none, the provider has the log")
+        # The pod's events would tell the user nothing new.
+        scheduler_pods = ("pods", "-n", "kube-system", "-l", "component=kube-scheduler")
+        check = checks.get(
+            *scheduler_pods, look_for="its pod. If there is none, the provider has the log"
+        )
         yield no_fix_step("Ask an administrator to read the scheduler's log", check)
     elif pod.metadata.uid:
         yield events_step(evidence, "Read the pod's events, where its scheduler may say more")
 
 
 def with_command(manual: ManualStep, edit: Edit, evidence: Evidence) -> ManualStep:
-    """Give a manual step the edit's command, with notes on what it recreates and where it lasts."""
+    """Give a manual step the command that makes an edit.
+
+    The step also gets notes on what the command recreates, and on where else to make the change so
+    that no operator or deploy tool reverts it.
+    """
     from kschedx.advice.commands.lasting import make_lasting
     from kschedx.advice.wording.step_rows import place_rows
 
     wording = Wording(evidence.cluster, evidence.pod.namespace, evidence.pod)
-    place = make_lasting(edit.linked_step(evidence.pod, evidence.cluster), wording)
-    notes = *manual.notes, *place_rows([place], wording), *place.owner_rows
-    return replace(manual, command=place.step.command, notes=notes)
+    lasting = make_lasting(edit.linked_step(evidence.pod, evidence.cluster), wording)
+    notes = *manual.notes, *place_rows([lasting], wording), *lasting.owner_rows
+    return replace(manual, command=lasting.step.command, notes=notes)
 
 
 def check_step(actor: Actor) -> ManualStep:
-    """Return the advice to look at an actor that is not known to be broken."""
-    known = actor.known
+    """Return the advice to check a component that the pod waits for, such as a CSI driver.
+
+    The component is not known to be broken. The step shows its log if its pod is identified, or
+    else its Lease, or else all pods.
+    """
+    known = actor.known  # what kschedx's tables say about this kind of component
     lease = actor.lease
     name = actor.name
     if actor.pod is not None and actor.certainty is Certainty.SEEN:
-        if known.remover:
+        if known.remover:  # another program removes this component's startup taint
             return find_pods_step(f"Check the log of {known.remover}")
         look_for = "the last error, and whether it repeats"
         return reading_step(f"Check the log of {name}", log_command(actor.pod), look_for=look_for)

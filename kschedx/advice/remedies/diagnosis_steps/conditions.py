@@ -1,4 +1,9 @@
-"""The edits that make no sense for a pod that waits in the cluster, so that none is simulated."""
+"""The tests that rule out edits which make no sense for a Pending pod, given its diagnosis.
+
+For example, adding a node by hand is no fix if an autoscaler is about to add one. Each public
+function is the condition of one rule in `advice/rules.py`, and returns True if the fix is to be
+dropped. An `Investigation` has the pod's diagnosis, and the evidence on which that rests.
+"""
 
 from __future__ import annotations
 
@@ -29,78 +34,91 @@ if TYPE_CHECKING:  # a simulation that needs no diagnosis starts faster without 
 def _for_waiting_pod(
     test: Callable[[Edits, Investigation], bool],
 ) -> Callable[[Candidate, ProblemFacts], bool]:
-    """Return a rule that tests the edits which a search has proposed for such a pod."""
+    """Turn a test of edits into the condition of a rule, for a pod that is Pending now.
 
-    def is_broken(candidate: Candidate, problem: ProblemFacts) -> bool:
+    The condition is False for other problems, for manual steps, and for a fix that repairs the
+    diagnosed cause.
+    """
+
+    def condition(candidate: Candidate, problem: ProblemFacts) -> bool:
         if problem.investigation is None or candidate.repairs_cause or not candidate.replayed:
             return False
         return test(candidate.edits, problem.investigation)
 
-    return is_broken
+    return condition
 
 
 @_for_waiting_pod
-def misses_cause(edits: Edits, found: Investigation) -> bool:
-    """Return whether the diagnosis knows them as useless, even if the pod then gets a node."""
-    return not proposer_for(found.diagnosis).allows(edits)
+def misses_cause(edits: Edits, investigation: Investigation) -> bool:
+    """Return whether the diagnosis rules the edits out, even if the pod then gets a node."""
+    return not proposer_for(investigation.diagnosis).allows(edits)
 
 
 @_for_waiting_pod
-def is_unprovable(edits: Edits, found: Investigation) -> bool:
-    """Return whether pasted text could never prove them."""
-    return not all(may_offer(edit, found.evidence) for edit in edits)
+def is_unprovable(edits: Edits, investigation: Investigation) -> bool:
+    """Return whether the input, such as pasted text, lacks the fields to prove that edits work."""
+    return not all(may_offer(edit, investigation.evidence) for edit in edits)
 
 
 @_for_waiting_pod
-def is_up_to_autoscaler(edits: Edits, found: Investigation) -> bool:
-    """Return whether they add or change a node by hand where an autoscaler does that."""
-    evidence = found.evidence
+def is_up_to_autoscaler(edits: Edits, investigation: Investigation) -> bool:
+    """Return whether the edits add a node by hand, although that is an autoscaler's job."""
+    evidence = investigation.evidence
     autoscaler = evidence.autoscaler
     scale_up = evidence.scale_up
     if scale_up and _adds_node(edits):
-        # If it only announces nodes in vain, nothing shows that one added by hand would fail too.
-        is_in_vain = scale_up.event is not None and scale_up.event.is_repeated
-        if scale_up.adds or (scale_up.retries and not is_in_vain) or has_pool_fix(evidence):
+        # If the autoscaler keeps announcing nodes in vain, its retries do not count. Nothing then
+        # shows that a node added by hand would fail too.
+        retries_in_vain = scale_up.event is not None and scale_up.event.is_repeated
+        will_add_node = scale_up.adds or (scale_up.retries and not retries_in_vain)
+        if will_add_node or has_pool_fix(evidence):
             return True
-    if autoscaler is None or (scale_up is not None and scale_up.reason):  # no pool would do
+    # With a `reason`, the autoscaler considers no pool at all for this pod.
+    if autoscaler is None or (scale_up is not None and scale_up.reason):
         return False
     return any(is_up_to(autoscaler, edit, evidence.cluster) for edit in edits)
 
 
 @_for_waiting_pod
-def bypasses_fault(edits: Edits, found: Investigation) -> bool:
-    """Return whether they replace the only machine, or use a dead zone or an unprepared node."""
-    evidence = found.evidence
-    lead = found.decisive_lead
+def bypasses_fault(edits: Edits, investigation: Investigation) -> bool:
+    """Return whether the edits go around something that has to be repaired instead."""
+    evidence = investigation.evidence
+    # The lead says what the pod waits for, and which component should provide it.
+    lead = investigation.decisive_lead
     if _adds_node(edits) and is_one_computer(evidence.cluster):
+        # A second machine is no fix if only the state of the single one keeps the pod out.
         return {group.stage for group in evidence.funnel.left} == {FunnelStage.STATE}
-    taints = (edit.taint.key for edit in edits if isinstance(edit, AddToleration | RemoveTaint))
-    if lead and lead.need is NeedKind.TAINT and any(map(SAYS_TEMPORARY.search, taints)):
+    # A startup taint keeps pods off a node until an agent has prepared it.
+    taint_keys = (edit.taint.key for edit in edits if isinstance(edit, AddToleration | RemoveTaint))
+    if lead and lead.need is NeedKind.TAINT and any(map(SAYS_TEMPORARY.search, taint_keys)):
         return True
     return any(is_in_dead_zone(edit, evidence.cluster) for edit in edits)
 
 
 def misses_pod(candidate: Candidate, problem: ProblemFacts) -> bool:
-    """Return whether it changes the template, and something else decides that field of the pod."""
+    """Return whether a fix changes the pod's template, but the pod would not get that change."""
     if problem.investigation is None or candidate.repairs_cause:
         return False
     evidence = problem.investigation.evidence
     pod = evidence.pod
-    changed = [edit.apply_to_pod(pod) for edit in candidate.edits if isinstance(edit, PodEdit)]
-    if changed and (problem.has_outdated_template or service_of(pod)):  # k3s reverts its DaemonSets
+    edited_pods = [edit.apply_to_pod(pod) for edit in candidate.edits if isinstance(edit, PodEdit)]
+    # k3s generates a DaemonSet for a Service, and reverts any change of it.
+    if edited_pods and (problem.has_outdated_template or service_of(pod)):
         return True
-    return any(evidence.template_differences.touched_by(pod, after) for after in changed)
+    # Where the pod differs from its template, something else sets the field, such as a webhook.
+    return any(evidence.template_differences.touched_by(pod, edited) for edited in edited_pods)
 
 
 def changes_flavor(candidate: Candidate, problem: ProblemFacts) -> bool:
-    """Return whether it changes a part of the nodeSelector that Kueue has added."""
-    keys = {e.key for e in candidate.all_edits if isinstance(e, AddNodeSelector | DropNodeSelector)}
-    if not (
-        keys
-        and problem.pod
-        and problem.cluster
-        and problem.cluster.snapshot.all(KUEUE_WORKLOAD.if_loaded)
-    ):
+    """Return whether a fix changes a nodeSelector key that Kueue sets from a ResourceFlavor."""
+    keys = {
+        edit.key
+        for edit in candidate.all_edits
+        if isinstance(edit, AddNodeSelector | DropNodeSelector)
+    }
+    if not (keys and problem.pod and problem.cluster):
+        return False
+    if not problem.cluster.snapshot.all(KUEUE_WORKLOAD.if_loaded):
         return False
     from kschedx.diagnosis.explain.kueue.owners import QueuedIndex
 
