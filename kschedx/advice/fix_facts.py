@@ -193,7 +193,8 @@ class FixFacts(Record):
     def fails_to_start(self) -> bool:
         """Whether the pods had nodes all along, and none is Ready after the fix either."""
         outcome = self.outcome
-        if outcome is None or outcome.stop is None or outcome.waiting:
+        # A drain only has to move the pods, even those that keep crashing.
+        if outcome is None or outcome.stop is None or outcome.waiting or outcome.drain:
             return False
         return outcome.stop.code is StopCode.NOT_READY and not outcome.ready_after
 

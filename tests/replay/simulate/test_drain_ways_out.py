@@ -60,6 +60,18 @@ def test_awaited_pod_that_no_node_helps_is_named_in_the_fix():
     assert "kschedx why default/web-2" in got.screen.fixes[0].rows["Check"]
 
 
+def test_fix_of_a_drain_is_complete_although_the_evicted_workload_keeps_crashing():
+    agent = failing(failing(deployment("agent", "1", "n1", "n2"), -2), -1)
+    others = [deployment("api", "1", "n1"), budget("api", "api", minAvailable=1)]
+    parts = [pool("aa"), agent, budget("agent", "agent", minAvailable=1), *others]
+
+    got = answer([*parts, deployment("single", "1", "n1")], "simulate-drain n1")
+
+    first = got.report["fixes"][0]
+    assert "evict-unhealthy-pods" in [step["code"] for step in first["steps"]]
+    assert first["complete"]
+
+
 def test_crashing_replica_is_named_and_its_budget_is_not_bypassed():
     web = failing(deployment("web", "1", "n1", "n2", "n3"), -2)
 
