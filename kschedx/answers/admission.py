@@ -24,8 +24,9 @@ from kschedx.diagnosis.explain.kueue.diagnoses import (
 from kschedx.diagnosis.explain.kueue.diagnosis import (
     AdmissionDiagnosis,
 )
-from kschedx.diagnosis.explain.kueue.evidence import AdmissionEvidence, KueueView, NodeCheck
+from kschedx.diagnosis.explain.kueue.evidence import AdmissionEvidence
 from kschedx.diagnosis.explain.kueue.never_admitted import NoWorkload
+from kschedx.diagnosis.explain.kueue.node_fit import NodeCheck
 from kschedx.diagnosis.explain.kueue.owners import (
     Queued,
     QueuedIndex,
@@ -37,6 +38,7 @@ from kschedx.diagnosis.explain.kueue.rows import (
     status_rows,
     unsure_rows,
 )
+from kschedx.diagnosis.explain.kueue.view import KueueView
 from kschedx.diagnosis.rows.row import Label, Row, in_label_order
 from kschedx.model.api.kueue import KueueWorkload
 from kschedx.model.api.meta import Object

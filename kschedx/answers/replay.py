@@ -39,7 +39,7 @@ from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.engine.scheduler import Ability, Scheduler
 
 if TYPE_CHECKING:
-    from kschedx.diagnosis.explain.kueue.evidence import KueueView
+    from kschedx.diagnosis.explain.kueue.view import KueueView
     from kschedx.replay.autoscalers.autoscaler import Autoscaler
 
 _MAX_REPORTS: Final = 3

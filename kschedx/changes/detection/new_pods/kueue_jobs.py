@@ -16,14 +16,11 @@ from kschedx.diagnosis.explain.diagnoses.table import diagnose
 from kschedx.diagnosis.explain.kueue.clauses import in_flavors
 from kschedx.diagnosis.explain.kueue.diagnoses import AdmissionNotChecked, diagnose_admission
 from kschedx.diagnosis.explain.kueue.diagnosis import AdmissionDiagnosis
-from kschedx.diagnosis.explain.kueue.evidence import (
-    AdmissionEvidence,
-    KueueView,
-    NodeCheck,
-    NodeFit,
-)
+from kschedx.diagnosis.explain.kueue.evidence import AdmissionEvidence
 from kschedx.diagnosis.explain.kueue.never_admitted import NoWorkload, is_managed
+from kschedx.diagnosis.explain.kueue.node_fit import NodeCheck, NodeFit
 from kschedx.diagnosis.explain.kueue.owners import Queued, planned_workload, pod_set_of
+from kschedx.diagnosis.explain.kueue.view import KueueView
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api import kueue as api
 from kschedx.model.api.kueue import LocalQueue, PodSet

@@ -1,4 +1,10 @@
-"""The pods that are in a waiting pod's way, and what becomes of them if they are deleted."""
+"""Finds the pods that are in a Pending pod's way, and what becomes of them if they are deleted.
+
+A node rejects a pod for one or more *causes*, such as too little free cpu or a host port in use.
+For each cause, this module proposes a few pods whose deletion would remove it. These are only
+guesses, which the caller tests by replaying the scheduler. `claims_left_behind` then checks that
+the replacements of the deleted pods would still get nodes.
+"""
 
 from __future__ import annotations
 
@@ -70,93 +76,122 @@ if TYPE_CHECKING:
 
 
 _MAX_DELETED_PODS: Final = 3
+"""The most pods to delete for one cause, and the most single pods to propose for a resource."""
 _MAX_YOUNGEST_PODS: Final = 2
-"""The search tries to delete this many pods, one at a time, to satisfy `maxSkew`."""
+"""The number of pods to propose as alternatives, if deleting any one satisfies `maxSkew`."""
 
 
 class Deletion(NamedTuple):
-    """Pods of one node without which a cause may be gone."""
+    """Some pods of one node, whose deletion may let the Pending pod fit."""
 
     node: str
     pods: tuple[str, ...]
+    """The pods, as "namespace/name"."""
 
 
 def deletion_candidates(attempt: Attempt, cluster: ClusterView) -> list[tuple[Deletion, ...]]:
-    """Return the sets of pods of lower priority without which the pod may fit, smallest first."""
+    """Return the sets of lower-priority pods without which the pod may fit, the smallest first.
+
+    Each set has one `Deletion` for each node from which it removes pods.
+    """
     priority = attempt.pod.priority
     if all(node.lowest_priority >= priority for node in cluster.nodes.values()):
         return []
 
-    def of_lower_pods(cause: Cause, on: PodAndRejectingNode) -> Iterator[Deletion]:
-        for each in deletions_for(cause, on):
-            if all((pod := cluster.find(key)) and pod.priority < priority for key in each.pods):
-                yield each
+    def has_lower_priority(key: str) -> bool:
+        pod = cluster.find(key)
+        return pod is not None and pod.priority < priority
 
-    return _smallest_sets(attempt, cluster, of_lower_pods)
+    def lower_priority_deletions(
+        cause: Cause, rejection: PodAndRejectingNode
+    ) -> Iterator[Deletion]:
+        for deletion in deletions_for(cause, rejection):
+            if all(map(has_lower_priority, deletion.pods)):
+                yield deletion
+
+    return _smallest_sets(attempt, cluster, lower_priority_deletions)
 
 
 def suspects(attempt: Attempt, cluster: ClusterView) -> list[tuple[str, ...]]:
-    """Return the sets of pods that hold the pod's devices, or that a rule counts beyond a node."""
+    """Return sets of pods that block the pod in ways that a node's free resources do not show.
 
-    def of_others(cause: Cause, on: PodAndRejectingNode) -> Iterator[Deletion]:
+    Such pods hold devices that the pod needs. Or they run on another node than the one that they
+    block, as with a zonal anti-affinity. The pods ("namespace/name") of one set share a node.
+    """
+
+    def indirect_deletions(cause: Cause, rejection: PodAndRejectingNode) -> Iterator[Deletion]:
         if isinstance(cause, InsufficientResource):
             return
-        for each in deletions_for(cause, on):
-            if isinstance(cause, NO_DEVICES.if_loaded) or each.node != on.node.name:
-                yield each
+        for deletion in deletions_for(cause, rejection):
+            if isinstance(cause, NO_DEVICES.if_loaded) or deletion.node != rejection.node.name:
+                yield deletion
 
-    return [first.pods for first, *more in _smallest_sets(attempt, cluster, of_others) if not more]
+    candidates = _smallest_sets(attempt, cluster, indirect_deletions)
+    return [deletions[0].pods for deletions in candidates if len(deletions) == 1]
 
 
 def _smallest_sets(
     attempt: Attempt,
     cluster: ClusterView,
-    ways: Callable[[Cause, PodAndRejectingNode], Iterable[Deletion]],
+    propose: Callable[[Cause, PodAndRejectingNode], Iterable[Deletion]],
 ) -> list[tuple[Deletion, ...]]:
+    """Return the sets of deletions that may open some node to the pod, the smallest first.
+
+    `propose` yields the alternative deletions for one cause. A set combines one for each cause.
+    """
     sets: set[tuple[Deletion, ...]] = set()
-    for choices in choices_per_node(attempt, cluster, ways, _closed_nodes(attempt)):
-        sets.update(sorted(map(_by_node, product(*choices)), key=_size)[:MAX_SETS_PER_NODE])
-    return sorted(sets, key=_size)
+    for choices in choices_per_node(attempt, cluster, propose, _closed_nodes(attempt)):
+        combinations = map(_merge_by_node, product(*choices))
+        sets.update(sorted(combinations, key=_size_order)[:MAX_SETS_PER_NODE])
+    return sorted(sets, key=_size_order)
 
 
-def _by_node(deletions: Iterable[Deletion]) -> tuple[Deletion, ...]:
-    pods: dict[str, set[str]] = {}
-    for each in deletions:
-        pods.setdefault(each.node, set()).update(each.pods)
-    return tuple(Deletion(node, tuple(sorted(keys))) for node, keys in pods.items())
+def _merge_by_node(deletions: Iterable[Deletion]) -> tuple[Deletion, ...]:
+    """Merge the deletions that are on the same node."""
+    pods_by_node: dict[str, set[str]] = {}
+    for deletion in deletions:
+        pods_by_node.setdefault(deletion.node, set()).update(deletion.pods)
+    return tuple(Deletion(node, tuple(sorted(keys))) for node, keys in pods_by_node.items())
 
 
-def _size(deletions: Sequence[Deletion]) -> tuple[int, int, list[str]]:
-    pods = [key for each in deletions for key in each.pods]
+def _size_order(deletions: Sequence[Deletion]) -> tuple[int, int, list[str]]:
+    """Return a sort key that puts fewer nodes first, and then fewer pods."""
+    pods = [key for deletion in deletions for key in deletion.pods]
     return len(deletions), len(pods), pods
 
 
 def _closed_nodes(attempt: Attempt) -> set[str]:
-    """Return the nodes that the pod's labels or tolerations rule out, whatever pods they have."""
-    rules = NodeAffinityMismatch | UntoleratedTaint
-    groups = (
-        g for g in attempt.grouped.alike if any(isinstance(c, rules) for c in g.example.causes)
-    )
-    return set[str]().union(*(group.causes for group in groups))
+    """Return the nodes that their labels or taints rule out, so that no deletion can help there."""
+    permanent_causes = NodeAffinityMismatch | UntoleratedTaint
+    nodes: set[str] = set()
+    for group in attempt.grouped.alike:
+        if any(isinstance(cause, permanent_causes) for cause in group.example.causes):
+            nodes.update(group.causes)  # its keys are the names of the group's nodes
+    return nodes
 
 
-def deletions_for(cause: Cause, on: PodAndRejectingNode) -> Iterable[Deletion]:
-    """Return the sets of pods without which the node no longer rejects the pod for this cause."""
-    find = entry_for_class(type(cause), _DELETIONS)
-    return find(cause, on) if find and not is_serverless(on.node.node) else ()
+def deletions_for(cause: Cause, rejection: PodAndRejectingNode) -> Iterable[Deletion]:
+    """Return alternative deletions, after each of which this cause may be gone from the node."""
+    propose = entry_for_class(type(cause), _PROPOSER_BY_CAUSE)
+    if not propose or is_serverless(rejection.node.node):
+        return ()
+    return propose(cause, rejection)
 
 
-def _resource_deletions(cause: InsufficientResource, on: PodAndRejectingNode) -> Iterator[Deletion]:
-    if cause.requested <= cause.allocatable:
-        yield from _deletions_that_free(
-            on,
-            lambda pods: sum(p.requests.get(cause.resource, 0) for p in pods),
-            cause.short_by() or 0,
-        )
+def _resource_deletions(
+    cause: InsufficientResource, rejection: PodAndRejectingNode
+) -> Iterator[Deletion]:
+    if cause.requested > cause.allocatable:
+        return  # the pod would not even fit the empty node
+
+    def sum_requests(pods: list[PodView]) -> int:
+        return sum(pod.requests.get(cause.resource, 0) for pod in pods)
+
+    yield from _deletions_that_free(rejection, sum_requests, cause.short_by() or 0)
 
 
 def _deletions_that_free(
-    on: PodAndRejectingNode, freed: Callable[[list[PodView]], int], needed: int
+    rejection: PodAndRejectingNode, freed: Callable[[list[PodView]], int], needed: int
 ) -> Iterator[Deletion]:
     """Yield the pods to delete to free the `needed` amount on the node.
 
@@ -164,47 +199,53 @@ def _deletions_that_free(
     pod is enough, each deletion has one pod. Terminating pods are preferred, then small ones.
     Otherwise, one deletion has several pods, starting with the largest, until enough is free.
     """
-    pods = sorted(_deletable(on), key=lambda pod: (freed([pod]), pod.key))
-    alone = [pod for pod in pods if freed([pod]) >= needed]
+    pods = sorted(_deletable_pods(rejection), key=lambda pod: (freed([pod]), pod.key))
+    sufficient_pods = [pod for pod in pods if freed([pod]) >= needed]
     # A terminating pod first: deleting it disturbs nobody.
-    for pod in sorted(alone, key=lambda pod: not pod.terminating)[:_MAX_DELETED_PODS]:
-        yield Deletion(on.node.name, (pod.key,))
-    if not alone:
+    for pod in sorted(sufficient_pods, key=lambda pod: not pod.terminating)[:_MAX_DELETED_PODS]:
+        yield Deletion(rejection.node.name, (pod.key,))
+    if not sufficient_pods:
         chosen: list[PodView] = []
         for pod in reversed(pods):
             chosen.append(pod)
             if freed(chosen) >= needed:
                 break
         if len(chosen) <= _MAX_DELETED_PODS and freed(chosen) >= needed:
-            yield Deletion(on.node.name, tuple(sorted(p.key for p in chosen)))
+            yield Deletion(rejection.node.name, tuple(sorted(p.key for p in chosen)))
 
 
-def _deletable(on: PodAndRejectingNode) -> list[PodView]:
-    return [pod for pod in on.node.pods if _may_be_deleted(pod, on)]
+def _deletable_pods(rejection: PodAndRejectingNode) -> list[PodView]:
+    return [pod for pod in rejection.node.pods if _may_be_deleted(pod, rejection)]
 
 
-def _may_be_deleted(pod: PodView, on: PodAndRejectingNode) -> bool:
+def _may_be_deleted(pod: PodView, rejection: PodAndRejectingNode) -> bool:
     """Return whether a pod may be deleted to free capacity for the pending pod."""
-    return pod.priority <= on.pod.priority and not is_one_per_node(pod.pod)
+    # The pod of a DaemonSet would come back to the same node.
+    return pod.priority <= rejection.pod.priority and not is_one_per_node(pod.pod)
 
 
 def _volume_limit_deletions(
-    cause: VolumeLimitReached, on: PodAndRejectingNode
+    cause: VolumeLimitReached, rejection: PodAndRejectingNode
 ) -> Iterator[Deletion]:
-    with_volumes = [pod for pod in _deletable(on) if pod.pod.spec.volumes]
+    """Yield one deletion for each pod that has volumes, the terminating pods first."""
+    with_volumes = [pod for pod in _deletable_pods(rejection) if pod.pod.spec.volumes]
     for pod in sorted(with_volumes, key=lambda pod: (not pod.terminating, pod.key)):
-        yield Deletion(on.node.name, (pod.key,))
+        yield Deletion(rejection.node.name, (pod.key,))
 
 
 def _delete_only_conflict(
-    pods: Sequence[str], count: int, on: PodAndRejectingNode
+    pods: Sequence[str], count: int, rejection: PodAndRejectingNode
 ) -> Iterator[Deletion]:
-    pod = on.cluster.find(pods[0]) if count == 1 else None
-    if pod is not None and pod.priority <= on.pod.priority:
-        yield Deletion(pod.pod.spec.node_name or on.node.name, (pod.key,))
+    """Yield the deletion of the pod that conflicts with the Pending pod, if there is only one.
+
+    `count` is the number of conflicting pods, of which `pods` names at least the first.
+    """
+    pod = rejection.cluster.find(pods[0]) if count == 1 else None
+    if pod is not None and pod.priority <= rejection.pod.priority:
+        yield Deletion(pod.pod.spec.node_name or rejection.node.name, (pod.key,))
 
 
-def _skew_deletions(cause: SkewTooLarge, on: PodAndRejectingNode) -> Iterator[Deletion]:
+def _skew_deletions(cause: SkewTooLarge, rejection: PodAndRejectingNode) -> Iterator[Deletion]:
     """Yield the pods to delete from a topology domain that would exceed `maxSkew`.
 
     As few pods as possible are deleted, starting with the youngest.
@@ -214,75 +255,98 @@ def _skew_deletions(cause: SkewTooLarge, on: PodAndRejectingNode) -> Iterator[De
         return
     try:
         selector = parse_selector_text(cause.selector)
-    except KschedxError:  # not one that kubectl's -l can write
+    except KschedxError:  # the selector cannot be written in the syntax of kubectl's -l
         return
-    counted = [
+    pods = [
         pod
-        for name, pods in on.cluster.pods_in_namespace(on.pod.namespace).items()
-        if on.cluster.nodes[name].labels.get(cause.topology_key) == cause.domain
-        for pod in pods
-        if selector.matches(pod.labels) and not pod.terminating and _may_be_deleted(pod, on)
+        for pod in _pods_in_domain(cause, rejection)
+        if selector.matches(pod.labels) and not pod.terminating and _may_be_deleted(pod, rejection)
     ]
-    youngest = sorted(sorted(counted, key=lambda pod: pod.key), key=_creation_order, reverse=True)
+    pods.sort(key=lambda pod: pod.key)  # breaks the ties of the next sort
+    youngest = sorted(pods, key=_creation_order, reverse=True)
     if needed == 1:
         for pod in youngest[:_MAX_YOUNGEST_PODS]:
             yield Deletion(pod.pod.spec.node_name, (pod.key,))
         return
     chosen = youngest[:needed]
     nodes = {pod.pod.spec.node_name for pod in chosen}
-    if len(chosen) == needed and len(nodes) == 1:
+    if len(chosen) == needed and len(nodes) == 1:  # a Deletion has the pods of a single node
         yield Deletion(nodes.pop(), tuple(sorted(pod.key for pod in chosen)))
 
 
+def _pods_in_domain(cause: SkewTooLarge, rejection: PodAndRejectingNode) -> Iterator[PodView]:
+    """Yield the pods of the Pending pod's namespace that run in the overfull topology domain."""
+    cluster = rejection.cluster
+    for node, pods in cluster.pods_in_namespace(rejection.pod.namespace).items():
+        if cluster.nodes[node].labels.get(cause.topology_key) == cause.domain:
+            yield from pods
+
+
 def _creation_order(pod: PodView) -> tuple[str, int]:
-    number = ordinal_of(pod.pod)
-    return pod.pod.metadata.creation_timestamp or "", -1 if number is None else number
+    ordinal = ordinal_of(pod.pod)
+    return pod.pod.metadata.creation_timestamp or "", -1 if ordinal is None else ordinal
 
 
-def _host_port_deletions(cause: HostPortTaken, on: PodAndRejectingNode) -> Iterator[Deletion]:
+def _host_port_deletions(
+    cause: HostPortTaken, rejection: PodAndRejectingNode
+) -> Iterator[Deletion]:
+    """Yield the deletion of all pods that use the host port, if all of them may be deleted."""
     wanted = cause.host_ip, cause.protocol, cause.port
-    holders = {
-        pod.key
-        for pod in on.node.pods
-        if any(ports_overlap(wanted, held) for held in pod.host_ports)
-    }
-    if len(holders) <= _MAX_DELETED_PODS and holders <= {pod.key for pod in _deletable(on)}:
-        yield Deletion(on.node.name, tuple(sorted(holders)))
+    holders = set()
+    for pod in rejection.node.pods:
+        if any(ports_overlap(wanted, port) for port in pod.host_ports):
+            holders.add(pod.key)
+    if len(holders) <= _MAX_DELETED_PODS and holders <= {
+        pod.key for pod in _deletable_pods(rejection)
+    }:
+        yield Deletion(rejection.node.name, tuple(sorted(holders)))
 
 
-def _device_deletions(cause: NoDevices, on: PodAndRejectingNode) -> Iterator[Deletion]:
+def _device_deletions(cause: NoDevices, rejection: PodAndRejectingNode) -> Iterator[Deletion]:
+    """Yield the deletions that free enough DRA devices, if exactly one request lacks devices."""
     if cause.stopped_at is not None or len(cause.lacking) != 1:
         return
     request = cause.lacking[0]
     from kschedx.replay.engine.causes.device_findings import InUse
 
-    held = [
-        ({f"{each.claim.partition('/')[0]}/{pod}" for pod in each.pods}, len(group.devices))
-        for group in request.groups
-        if isinstance(each := group.obstacle, InUse) and each.pods
-    ]
+    # For each group of devices in use: the pods that hold it, and its number of devices.
+    held_devices: list[tuple[set[str], int]] = []
+    for group in request.groups:
+        obstacle = group.obstacle
+        if isinstance(obstacle, InUse) and obstacle.pods:
+            namespace = obstacle.claim.partition("/")[0]
+            holders = {f"{namespace}/{name}" for name in obstacle.pods}
+            held_devices.append((holders, len(group.devices)))
 
     def count_freed(pods: list[PodView]) -> int:
-        names = {pod.key for pod in pods}
-        return sum(number for users, number in held if users <= names)
+        # Devices that several pods share are free only once all of those pods are gone.
+        keys = {pod.key for pod in pods}
+        return sum(count for users, count in held_devices if users <= keys)
 
-    yield from _deletions_that_free(on, count_freed, request.missing)
+    yield from _deletions_that_free(rejection, count_freed, request.missing)
 
 
-_DELETIONS: Final[ByClass[Callable[[Any, PodAndRejectingNode], Iterable[Deletion]]]] = {
+_PROPOSER_BY_CAUSE: Final[ByClass[Callable[[Any, PodAndRejectingNode], Iterable[Deletion]]]] = {
     InsufficientResource: _resource_deletions,
-    TooManyPods: lambda cause, on: _deletions_that_free(
-        on, len, cause.pods + 1 - cause.allocatable
+    TooManyPods: lambda cause, rejection: _deletions_that_free(
+        rejection, freed=len, needed=cause.pods + 1 - cause.allocatable
     ),
     HostPortTaken: _host_port_deletions,
     VolumeLimitReached: _volume_limit_deletions,
-    ClaimInUse: lambda cause, on: _delete_only_conflict(cause.pods, len(cause.pods), on),
-    DiskInUse: lambda cause, on: _delete_only_conflict((cause.pod,), 1, on),
+    ClaimInUse: lambda cause, rejection: _delete_only_conflict(
+        cause.pods, len(cause.pods), rejection
+    ),
+    DiskInUse: lambda cause, rejection: _delete_only_conflict((cause.pod,), 1, rejection),
     NO_DEVICES: _device_deletions,
     SkewTooLarge: _skew_deletions,
-    PodToBeApartFrom: lambda cause, on: _delete_only_conflict((cause.pod,), cause.count, on),
-    RepelledByPod: lambda cause, on: _delete_only_conflict((cause.pod,), cause.count, on),
+    PodToBeApartFrom: lambda cause, rejection: _delete_only_conflict(
+        (cause.pod,), cause.count, rejection
+    ),
+    RepelledByPod: lambda cause, rejection: _delete_only_conflict(
+        (cause.pod,), cause.count, rejection
+    ),
 }
+"""The function that proposes deletions for each type of cause. Other causes get no proposals."""
 
 
 def claims_left_behind(
@@ -290,30 +354,39 @@ def claims_left_behind(
 ) -> tuple[str, ...] | None:
     """Return the claims that deleted pods must give up, so that their replacements get nodes.
 
-    Return None if they get none even then. In `placed`, the waiting `pod` has taken their room.
+    `keys` are the pods that are deleted to make room for the Pending `pod`. `cluster` is the state
+    before that, and `placed` is the state in which `pod` has taken their room.
+
+    An empty result means that no claim has to be given up. None means that the deletion is no
+    solution, mostly because a replacement would get no node even with new, empty claims.
     """
     if pod.key in stopped_with(keys, cluster.snapshot):
-        return None  # its whole group would start again, and meet the same problem
+        return None  # the pod's whole group would start again, and meet the same problem
     deleted = [view.pod for key in keys if (view := cluster.find(key)) is not None]
-    if not any(each.metadata.controller and not each.terminating for each in deleted):
-        return ()
-    if not all(each.metadata.controller for each in deleted):
+    if not any(victim.metadata.controller and not victim.terminating for victim in deleted):
+        return ()  # the deletion causes no new pod that would need a node
+    if not all(victim.metadata.controller for victim in deleted):
         return None
-    if _get_nodes(deleted, placed, scheduler):
+    if _replacements_fit(deleted, placed, scheduler):
         return ()
-    claims = tuple(claim for each in deleted for claim in pinning_claims(each, cluster))
+
+    # Try again without the volumes that tie the replacements to certain nodes.
+    claims = tuple(claim for victim in deleted for claim in pinning_claims(victim, cluster))
     after = with_empty_claims(claims, placed).without_pods([pod.key])
-    order = sorted([*deleted, pod], key=lambda each: waits_for(each, pod, after.snapshot))
-    return claims if claims and _get_nodes(order, after, scheduler) else None
+    # `pod` competes with the replacements. It goes ahead only of those that its own StatefulSet
+    # creates after it.
+    order = sorted([*deleted, pod], key=lambda other: waits_for(other, pod, after.snapshot))
+    return claims if claims and _replacements_fit(order, after, scheduler) else None
 
 
-def _get_nodes(pods: Sequence[Pod], cluster: ClusterView, scheduler: Scheduler) -> bool:
-    """Return whether each pod's replacement fits a node."""
+def _replacements_fit(pods: Sequence[Pod], cluster: ClusterView, scheduler: Scheduler) -> bool:
+    """Return whether the replacements of these pods all get nodes, if placed in this order."""
     for pod in pods:
-        view, cluster = cluster.with_replacement(pod)
-        if not (node := find_fitting_node(view, cluster, scheduler)):
+        replacement, cluster = cluster.with_replacement(pod)
+        node = find_fitting_node(replacement, cluster, scheduler)
+        if not node:
             return False
-        cluster = scheduler.bind(view, cluster, node)
+        cluster = scheduler.bind(replacement, cluster, node)
     return True
 
 
@@ -341,11 +414,13 @@ def with_empty_claims(keys: Sequence[str], cluster: ClusterView) -> ClusterView:
     """Return the cluster after these claims have been deleted and created again."""
     claims = [cluster.snapshot.all(PersistentVolumeClaim)[key] for key in keys]
     cluster = cluster.without_objects(PersistentVolume, volumes_deleted_with(keys, cluster))
-    return cluster.with_objects(recreate_unbound(each, storage_class_name(each)) for each in claims)
+    return cluster.with_objects(
+        recreate_unbound(claim, storage_class_name(claim)) for claim in claims
+    )
 
 
 def is_affinity_partner(pod: PodView, other: PodView, cluster: ClusterView) -> bool:
-    """Return whether `other` matches all terms of the pod's required pod affinity, if any."""
+    """Return whether `pod` has a required pod affinity, and `other` matches all of its terms."""
     terms = pod.affinity.required
     namespace = other.namespace
     labels = cluster.namespace_labels(namespace) if terms else {}
@@ -353,13 +428,18 @@ def is_affinity_partner(pod: PodView, other: PodView, cluster: ClusterView) -> b
 
 
 def lost_partners(attempt: Attempt, cluster: ClusterView) -> Iterator[PodView]:
-    """Yield the pods of lower priority that this pod must run beside, so that preemption fails.
+    """Yield the pods of lower priority that the pod must run beside, so that preemption fails.
 
-    Their nodes reject the pod for nothing else, once all pods of lower priority are evicted.
+    The scheduler's dry run removes all pods of lower priority from a node, including these. It then
+    finds that the pod's required affinity is unmet. Only nodes with no other obstacle count.
     """
+    if not attempt.preemption:
+        return
     pod = attempt.pod
-    for name, trace in attempt.preemption.still_rejected.items() if attempt.preemption else ():
+    for node, trace in attempt.preemption.still_rejected.items():
         causes = [cause for verdict in trace.verdicts for cause in verdict.causes]
-        if causes and all(isinstance(cause, NoPodToBeNear) for cause in causes):
-            lower = (other for other in cluster.nodes[name].pods if other.priority < pod.priority)
-            yield from (other for other in lower if is_affinity_partner(pod, other, cluster))
+        if not causes or not all(isinstance(cause, NoPodToBeNear) for cause in causes):
+            continue
+        for other in cluster.nodes[node].pods:
+            if other.priority < pod.priority and is_affinity_partner(pod, other, cluster):
+                yield other

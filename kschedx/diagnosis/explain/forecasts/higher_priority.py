@@ -1,4 +1,9 @@
-"""Chooses a higher priority for a pod's workload, and replays the pod as if it had that."""
+"""Finds out which higher priority would let a Pending pod preempt other pods.
+
+The priorities worth trying are those just above the priorities of the running pods.
+`PriorityReplay` tests each by *replaying* the scheduler: it computes what the real one would decide
+if the pod's workload had that priority.
+"""
 
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
@@ -24,12 +29,13 @@ from kschedx.replay.engine.attempt import Attempt, PreemptionCandidate
 from kschedx.replay.engine.scheduler import Scheduler
 
 _MAX_PRIORITIES: Final = 20
+"""The number of priorities to try from the lowest upwards, besides the highest."""
 MAX_USER_PRIORITY: Final = 1_000_000_000
 """Maximum value of a user-defined PriorityClass. Higher values are reserved for the system."""
 
 
 def describe_class(name: str, value: int) -> str:
-    """Return words such as "PriorityClass high (1000)". Without a name, the class is new."""
+    """Return words such as "PriorityClass high (1000)". An empty name stands for a new class."""
     return f"PriorityClass {name} ({value})" if name else f"a new PriorityClass of value {value}"
 
 
@@ -42,6 +48,7 @@ class Priority(Record):
 
     @property
     def class_name(self) -> str:
+        """The name of the existing PriorityClass, or the name for a new one."""
         return self.priority_class or f"priority-{self.priority}"
 
     @property
@@ -50,7 +57,7 @@ class Priority(Record):
         return describe_class(self.priority_class, self.priority)
 
     def with_class(self, cluster: ClusterView) -> ClusterView:
-        """Return the cluster in which the PriorityClass exists."""
+        """Return the cluster with the PriorityClass added, unless it exists already."""
         if self.priority_class:
             return cluster
         metadata = ObjectMeta(name=self.class_name, uid=self.class_name)
@@ -58,58 +65,73 @@ class Priority(Record):
 
 
 HelpfulPriority = tuple[Priority, PreemptionCandidate]
-"""A priority with which a pod preempts, and where it does."""
+"""A priority with which a pod preempts, and the node and victims of that preemption."""
 
 
 class PriorityReplay(Record):
-    """A pod without a node, and its cluster."""
+    """Replays the scheduler for a pod without a node, as if the pod had another priority."""
 
     pod: Pod
     cluster: ClusterView
     scheduler: Scheduler
 
     def attempt(self, higher: Priority) -> Attempt:
-        """Replay the pod as if it had been created with a priority."""
-        new = recreated(self.pod, self.cluster.snapshot)
+        """Replay the pod as if it had been created with the `higher` priority."""
+        new_pod = recreated(self.pod, self.cluster.snapshot)
         cluster = higher.with_class(self.cluster)
         policy = cluster.snapshot.all(PriorityClass)[higher.class_name].preemption_policy
-        changed = new.as_replacement().with_spec(
+        raised_pod = new_pod.as_replacement().with_spec(
             priority=higher.priority,
             priority_class_name=higher.class_name,
             preemption_policy=policy,
         )
-        changed = replace(changed, metadata=new.metadata)
+        raised_pod = replace(raised_pod, metadata=new_pod.metadata)
+        # The other replicas get the priority too. Otherwise the pod could preempt them.
         cluster = cluster.with_objects(
-            [p.with_spec(priority=higher.priority) for p in self._peers()]
+            [replica.with_spec(priority=higher.priority) for replica in self._placed_replicas()]
         )
-        return self.scheduler.attempt(cluster.view(changed), cluster)
+        return self.scheduler.attempt(cluster.view(raised_pod), cluster)
 
-    def _peers(self) -> Iterator[Pod]:
-        """Yield the placed pods that get the priority too. Those of an old revision keep theirs."""
-        owner = template_owner(self.pod, self.cluster.snapshot)
-        for each in pods_of(self.cluster.snapshot, owner) if isinstance(owner, Workload) else ():
-            is_peer = owner_of(each.metadata) == owner_of(self.pod.metadata)
-            if is_peer and each.spec.node_name and each.key != self.pod.key:
-                yield each
+    def _placed_replicas(self) -> Iterator[Pod]:
+        """Yield the other pods of the same direct owner, such as a ReplicaSet, that have a node."""
+        workload = template_owner(self.pod, self.cluster.snapshot)
+        if not isinstance(workload, Workload):
+            return
+        for other in pods_of(self.cluster.snapshot, workload):
+            has_same_owner = owner_of(other.metadata) == owner_of(self.pod.metadata)
+            if has_same_owner and other.spec.node_name and other.key != self.pod.key:
+                yield other
 
     def above(self, attempt: Attempt, usable: Sequence[str]) -> list[Priority]:
-        """Return the priorities to try above that of an attempt: the next ones, and the highest."""
+        """Return the priorities to try for the pod of `attempt`, the lowest first.
+
+        `usable` are the nodes on which the pod could preempt.
+        """
         priorities = list(higher_priorities(attempt.pod, self.cluster, usable))
-        return [*priorities[:_MAX_PRIORITIES], *priorities[_MAX_PRIORITIES:][-1:]]
+        if len(priorities) > _MAX_PRIORITIES:
+            return [*priorities[:_MAX_PRIORITIES], priorities[-1]]
+        return priorities
 
     def lowest(self, priorities: Sequence[Priority]) -> HelpfulPriority | None:
-        """Return the first priority with which the pod preempts, and where it does."""
+        """Return the first of the ascending `priorities` with which the pod preempts, or None."""
+        if not priorities:
+            return None
+        if (chosen := chosen_in(self.attempt(priorities[0]))) is not None:
+            return priorities[0], chosen
+        if len(priorities) == 1:
+            return None
         # If the highest does not help, those in between need no replay.
-        for higher in (*priorities[:1], *priorities[1:][-1:]):
-            if (chosen := chosen_in(self.attempt(higher))) is not None:
-                lower = priorities[1:-1] if higher is not priorities[0] else ()
-                found = ((each, chosen_in(self.attempt(each))) for each in lower)
-                return next(((each, at) for each, at in found if at), (higher, chosen))
-        return None
+        chosen_with_highest = chosen_in(self.attempt(priorities[-1]))
+        if chosen_with_highest is None:
+            return None
+        for priority in priorities[1:-1]:
+            if (chosen := chosen_in(self.attempt(priority))) is not None:
+                return priority, chosen
+        return priorities[-1], chosen_with_highest
 
 
 def chosen_in(attempt: Attempt) -> PreemptionCandidate | None:
-    """Return the node that the dry run of preemption chooses; None if it finds none."""
+    """Return the node and victims that the preemption dry run chooses; None if it finds none."""
     preemption = attempt.preemption
     return preemption.candidates[preemption.best[0]] if preemption and preemption.best else None
 
@@ -117,26 +139,29 @@ def chosen_in(attempt: Attempt) -> PreemptionCandidate | None:
 def priority_for(pod: Pod, least: int, snapshot: Snapshot) -> Priority:
     """Choose the PriorityClass that gives `pod` a priority of at least `least`.
 
-    That is the lowest class of the pod's peers that is high enough, or else a new one. A class that
-    only others use, or nobody, was made for a purpose that the objects do not show.
+    That is the lowest sufficient class that the pod's peers use (see `_classes_of_peers`), or else
+    a new one. A class that only others use, or nobody, was made for a purpose that the objects do
+    not show.
     """
     classes = snapshot.all(PriorityClass)
-    of_peers = [classes[name] for name in _classes_of_peers(pod, snapshot) if name in classes]
-    enough = [item for item in of_peers if _preempts(item) and item.value >= least]
-    if enough:
-        lowest = min(enough, key=lambda item: (item.value, item.name))
+    peer_classes = [classes[name] for name in _classes_of_peers(pod, snapshot) if name in classes]
+    sufficient_classes = [
+        item for item in peer_classes if _is_usable_for_preemption(item) and item.value >= least
+    ]
+    if sufficient_classes:
+        lowest = min(sufficient_classes, key=lambda item: (item.value, item.name))
         return Priority(lowest.value, lowest.name)
 
     # An earlier fix may have created a class of that name, and `kubectl create` would then fail.
     new = Priority(least, "")
     while (namesake := classes.get(new.class_name)) is not None:
-        if namesake.value == new.priority and _preempts(namesake):
+        if namesake.value == new.priority and _is_usable_for_preemption(namesake):
             return Priority(namesake.value, namesake.name)
         new = Priority(new.priority + 1, "")
     return new
 
 
-def _preempts(item: PriorityClass) -> bool:
+def _is_usable_for_preemption(item: PriorityClass) -> bool:
     """Return whether any workload may use the class, and its pods may then preempt."""
     return not item.name.startswith("system-") and item.preemption_policy != PREEMPT_NEVER
 
@@ -163,12 +188,13 @@ def higher_priorities(
     pod: PodView, cluster: ClusterView, nodes: Iterable[str]
 ) -> Iterator[Priority]:
     """Yield the priorities that let the pod evict more pods from these nodes, lowest first."""
-    running = {each.priority for name in nodes for each in cluster.nodes[name].pods}
+    running_priorities = {other.priority for name in nodes for other in cluster.nodes[name].pods}
     may_preempt = pod.pod.spec.preemption_policy != PREEMPT_NEVER
-    reached = pod.priority if may_preempt else None
-    for value in sorted(running):
-        is_outranked = reached is not None and value < reached
+    # With the priorities so far, the pod can already evict all pods below this value.
+    evicts_below = pod.priority if may_preempt else None
+    for value in sorted(running_priorities):
+        is_outranked = evicts_below is not None and value < evicts_below
         if value < MAX_USER_PRIORITY and not is_outranked:
             higher = priority_for(pod.pod, max(value + 1, pod.priority), cluster.snapshot)
-            reached = higher.priority
+            evicts_below = higher.priority
             yield higher

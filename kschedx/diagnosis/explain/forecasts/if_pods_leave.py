@@ -1,4 +1,11 @@
-"""Whether a pod would fit if certain pods were gone: by preemption, termination or a rollout."""
+"""Tests whether a Pending pod would fit if certain other pods were gone.
+
+`summarize` reports what the scheduler's own preemption would do. `what_if` computes the scheduler's
+decision again for a copy of the cluster that lacks some pods: the terminating ones, the old pods of
+the pod's own rollout, or pods of lower priority that a person could delete. An `Attempt` is the
+result of one such scheduling cycle, and its `winners` are the best nodes that fit. The docstrings
+of the result classes are published in the JSON schemas.
+"""
 
 from __future__ import annotations
 
@@ -41,6 +48,7 @@ from kschedx.replay.simulate.experiment import Wanted
 from kschedx.replay.simulate.placing import quick_attempt
 
 _MAX_DELETION_TRIALS: Final = 6
+"""The number of sets of pods whose manual deletion is tested for one Pending pod."""
 
 
 class PreemptionVerdict(enum.StrEnum):
@@ -127,12 +135,15 @@ class PreemptionSummary(Record):
         return ", or others there that started at the same time" if self.equals else ""
 
     def _evictions(self) -> Iterator[str]:
-        node, *others = self.nodes
-        victims = [f"{v.pod.key} (priority {v.pod.priority})" for v in self.victims]
+        """Yield the clauses of `message` if preemption would evict pods."""
+        node, *tied_nodes = self.nodes
+        victims = [f"{victim.pod.key} (priority {victim.pod.priority})" for victim in self.victims]
         yield f"would evict {join_names(victims)} on {node}{self.or_equals}"
-        if others:
-            yield f"{join_names(others)} {inflect(len(others), 'is', 'are')} equally good"
-        violated = sorted({budget for v in self.victims for budget in v.budgets_violated})
+        if tied_nodes:
+            yield f"{join_names(tied_nodes)} {inflect(len(tied_nodes), 'is', 'are')} equally good"
+        violated = sorted(
+            {budget for evicted in self.victims for budget in evicted.budgets_violated}
+        )
         if violated:
             yield f"violates disruption budget {join_names(violated)}"
         elif self.budgets_read:
@@ -143,6 +154,7 @@ class PreemptionSummary(Record):
             yield f"best of {self.candidate_count} nodes: {self.decided_by}"
 
     def _obstacles(self) -> Iterator[str]:
+        """Yield the clauses of `message` if preemption cannot help."""
         if self.nothing_to_evict_count:
             verb = inflect(self.nothing_to_evict_count, "has", "have")
             nodes = format_count(self.nothing_to_evict_count, "node")
@@ -157,7 +169,10 @@ class PreemptionSummary(Record):
 
 
 def summarize(attempt: Attempt, cluster: ClusterView) -> PreemptionSummary | None:
-    """Summarize whether preemption would help the pod in this scheduling attempt."""
+    """Summarize whether preemption would help the pod in this scheduling attempt.
+
+    Return None if the attempt has no preemption dry run, or ended before any node was checked.
+    """
     preemption = attempt.preemption
     if preemption is None or attempt.prefilter is not None:
         return None
@@ -179,15 +194,17 @@ def summarize(attempt: Attempt, cluster: ClusterView) -> PreemptionSummary | Non
         budgets_read=cluster.snapshot.read(PodDisruptionBudget),
         not_helpful_count=len(preemption.not_helpful),
         nothing_to_evict_count=len(preemption.no_victims),
-        still_rejected=_still_rejected(preemption),
+        still_rejected=_count_remaining_causes(preemption),
     )
 
 
-def _still_rejected(preemption: Preemption) -> dict[str, int]:
-    nodes: Counter[str] = Counter()
+def _count_remaining_causes(preemption: Preemption) -> dict[str, int]:
+    """Count the nodes for each cause that remains after all evictions, the most common first."""
+    node_counts: Counter[str] = Counter()
     for group in Traces.of(preemption.still_rejected).alike:
-        nodes.update({cause.subject(): len(group.causes) for cause in group.example.causes})
-    return dict(sorted(nodes.items(), key=lambda item: (-item[1], item[0])))
+        group_size = len(group.causes)  # it has one entry for each node
+        node_counts.update({cause.subject(): group_size for cause in group.example.causes})
+    return dict(sorted(node_counts.items(), key=lambda item: (-item[1], item[0])))
 
 
 TrySchedule = Callable[[PodView, ClusterView], tuple[str, ...]]
@@ -278,8 +295,8 @@ class Outdated(Record):
 
 
 def _rollout_command(workload: ObjectName) -> str:
-    place = f"{workload.kind.lower()}/{workload.namespace}/{workload.name}"
-    return kschedx("simulate-upgrade", place)
+    target = f"{workload.kind.lower()}/{workload.namespace}/{workload.name}"
+    return kschedx("simulate-upgrade", target)
 
 
 class ByHand(Record):
@@ -299,8 +316,10 @@ class ByHand(Record):
     def of(
         cls, pods: tuple[str, ...], nodes: NodeNames, attempt: Attempt, cluster: ClusterView
     ) -> ByHand:
+        """Create the result, and fill in `near` for the first of the `nodes`."""
         partners = lost_partners(attempt, cluster)
-        return cls(pods, nodes, tuple(p.key for p in partners if p.pod.spec.node_name == nodes[0]))
+        near = tuple(partner.key for partner in partners if partner.pod.spec.node_name == nodes[0])
+        return cls(pods, nodes, near)
 
 
 class WhatIf(Record):
@@ -322,44 +341,61 @@ class WhatIf(Record):
 
 
 NOTHING = WhatIf()
+"""The result if no what-if applies."""
 
 
 def outdated(attempt: Attempt, waiting: WaitingSimulations) -> Outdated | None:
     """Simulate deleting a stuck StatefulSet pod that has an old revision, so that it is recreated.
 
-    Return None if the StatefulSet would replace it anyway, or if the new pod gets no node either.
+    Return None if the pod is no such pod, if the StatefulSet would replace it anyway, or if the new
+    pod gets no node either.
     """
     pod = attempt.pod.pod
-    item = rollable_owner(attempt.pod.pod, waiting.cluster.snapshot)
-    is_stuck = not (attempt.winners or attempt.held is not None or pod.terminating)
-    if item is None or not (is_stuck and item.numbers_pods_in_sequence):
+    workload = rollable_owner(pod, waiting.cluster.snapshot)
+    is_stuck = not attempt.winners and attempt.held is None and not pod.terminating
+    if workload is None or not (is_stuck and workload.numbers_pods_in_sequence):
         return None
     revision = pod.labels.get(REVISION_LABEL, "")
-    current = item.newest_revision
-    if not revision or not current or revision == current:
+    current_revision = workload.newest_revision
+    if not revision or not current_revision or revision == current_revision:
         return None
-    index = (ordinal_of(pod) or 0) - item.first_ordinal
-    others = (
+
+    # Delete the pod together with the other waiting pods that would get the current revision.
+    index = (ordinal_of(pod) or 0) - workload.first_ordinal
+    lowest_updated_index = min(index, workload.partition)
+    other_keys = (
         other.key
-        for other in pods_of(waiting.cluster.snapshot, item)
+        for other in pods_of(waiting.cluster.snapshot, workload)
         if other.key in waiting.cluster.waiting
         and other.labels.get(REVISION_LABEL) == revision
-        and (ordinal_of(other) or 0) - item.first_ordinal >= min(index, item.partition)
+        and (ordinal_of(other) or 0) - workload.first_ordinal >= lowest_updated_index
     )
-    pods = tuple(sorted({pod.key, *others}))
+    deleted_keys = tuple(sorted({pod.key, *other_keys}))
+
     experiment = waiting.experiment(pod)
-    partition = item.partition if index < item.partition else 0
-    if partition and isinstance(experiment.item, Rollable):
+    blocking_partition = workload.partition if index < workload.partition else 0
+    if blocking_partition and isinstance(experiment.item, Rollable):
+        # Below the partition, a pod is recreated at the old revision. So lower the partition too.
         experiment = replace(experiment, item=experiment.item.with_partition(index))
-    elif (anyway := experiment.outcome(Wanted.ANY)).reaches_goal or anyway.not_checked:
+    else:
+        without_deletion = experiment.outcome(Wanted.ANY)
+        if without_deletion.reaches_goal or without_deletion.not_checked:
+            return None
+
+    cluster = waiting.cluster.without_objects(Pod, deleted_keys)
+    outcome = replace(experiment, snapshot=cluster.snapshot).outcome(Wanted.ANY)
+    if not outcome.nodes or (outcome.stop and outcome.stop.pod == pod.key):
         return None
-    without = waiting.cluster.without_objects(Pod, pods)
-    after = replace(experiment, snapshot=without.snapshot).outcome(Wanted.ANY)
-    if not after.nodes or (after.stop and after.stop.pod == pod.key):
-        return None
-    name = ObjectName.of(item)
-    completes = after.stop is None
-    return Outdated(name, revision, current, after.nodes[:1], completes, partition, index, pods)
+    return Outdated(
+        workload=ObjectName.of(workload),
+        revision=revision,
+        current_revision=current_revision,
+        nodes=outcome.nodes[:1],
+        rollout_completes=outcome.stop is None,
+        partition=blocking_partition,
+        index=index,
+        pods=deleted_keys,
+    )
 
 
 def what_if(attempt: Attempt, cluster: ClusterView, scheduler: Scheduler) -> WhatIf:
@@ -373,17 +409,19 @@ def what_if(attempt: Attempt, cluster: ClusterView, scheduler: Scheduler) -> Wha
     preemption = attempt.preemption
     preempts = preemption is not None and preemption.enabled and preemption.nominated
     return WhatIf(
-        after_terminating=_after_terminating(attempt.pod, cluster, place),
-        deadlock=_deadlock(attempt.pod, cluster, place),
-        by_hand=None if preempts else _by_hand(attempt, cluster, scheduler),
+        after_terminating=_try_without_terminating(attempt.pod, cluster, place),
+        deadlock=_find_deadlock(attempt.pod, cluster, place),
+        by_hand=None if preempts else _find_manual_deletion(attempt, cluster, scheduler),
         preempts_on=() if preempts else _preempts_once_recovered(attempt, cluster, scheduler),
         fits_on=fits_once_recovered(attempt, cluster, scheduler),
     )
 
 
 def deadlock_of(pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> Deadlock | None:
-    """Return the old pods that stay until this pod of their rollout runs, but hold its place."""
-    return _deadlock(pod, cluster, lambda view, without: scheduler.place(view, without).winners)
+    """Return the rollout deadlock that keeps this new pod Pending; None if there is none."""
+    return _find_deadlock(
+        pod, cluster, lambda view, without: scheduler.place(view, without).winners
+    )
 
 
 def may_recover(cause: Cause) -> bool:
@@ -396,99 +434,122 @@ def may_recover(cause: Cause) -> bool:
 def fits_once_recovered(
     attempt: Attempt, cluster: ClusterView, scheduler: Scheduler
 ) -> tuple[str, ...]:
-    """Return the dead nodes that only seem full, because their pods stay Terminating."""
-    nodes = (cluster.nodes[name] for name in {p.pod.spec.node_name for p in cluster.terminating})
-    dead = [node for node in nodes if any(t.key == UNREACHABLE for t in node.node.spec.taints)]
-    can_check = dead and Ability.FILTER_NODE in scheduler.abilities
+    """Return the unreachable nodes that would fit the pod once they are back.
+
+    Such a node may seem full, because its evicted pods stay Terminating until its kubelet responds.
+    """
+    node_names = {pod.pod.spec.node_name for pod in cluster.terminating}
+    dead_nodes = []
+    for name in node_names:
+        node = cluster.nodes[name]
+        if any(taint.key == UNREACHABLE for taint in node.node.spec.taints):
+            dead_nodes.append(node)
+    can_check = dead_nodes and Ability.FILTER_NODE in scheduler.abilities
     rules = scheduler.rules_if_tried(attempt.pod, cluster) if can_check else None
 
     def fits(node: NodeView) -> bool:
         if rules is None or node.name not in attempt.traces:
             return False
-        gone = tuple(pod for pod in node.pods if pod.terminating)
-        return all(map(may_recover, rules.trace(node, removed=gone).causes))
+        terminating = tuple(pod for pod in node.pods if pod.terminating)
+        return all(map(may_recover, rules.trace(node, removed=terminating).causes))
 
-    return tuple(sorted(node.name for node in dead if fits(node)))
+    return tuple(sorted(node.name for node in dead_nodes if fits(node)))
 
 
 def _preempts_once_recovered(
     attempt: Attempt, cluster: ClusterView, scheduler: Scheduler
 ) -> tuple[str, ...]:
-    keys = {
-        getattr(cause, "key", UNSCHEDULABLE.key)
-        for group in attempt.grouped.alike
-        for cause in filter(may_recover, group.example.causes)
-        if any(cluster.nodes[name].lowest_priority < attempt.pod.priority for name in group.causes)
-    }
-    if not keys:
+    """Return the nodes on which the pod could preempt, were they not cordoned or unhealthy."""
+    priority = attempt.pod.priority
+    taint_keys: set[str] = set()
+    for group in attempt.grouped.alike:
+        for cause in filter(may_recover, group.example.causes):
+            if any(cluster.nodes[name].lowest_priority < priority for name in group.causes):
+                # Only a taint has a key. A cordon is tolerated with the key of UNSCHEDULABLE.
+                taint_keys.add(getattr(cause, "key", UNSCHEDULABLE.key))
+    if not taint_keys:
         return ()
+    # Simulate the recovery by letting the pod tolerate these taints.
     pod = attempt.pod.pod
-    tolerations = *pod.spec.tolerations, *(Toleration(key, "Exists") for key in sorted(keys))
+    tolerations = *pod.spec.tolerations, *(Toleration(key, "Exists") for key in sorted(taint_keys))
     view = cluster.view(pod.with_spec(tolerations=tolerations))
     preemption = scheduler.attempt(view, cluster, every_rule=False).preemption
     return tuple(preemption.candidates) if preemption is not None and preemption.enabled else ()
 
 
-def _after_terminating(
+def _try_without_terminating(
     pod: PodView, cluster: ClusterView, place: TrySchedule
 ) -> AfterTerminating | None:
-    leaving = cluster.terminating
-    nodes = place(pod, cluster.without_pods(p.key for p in leaving)) if leaving else ()
+    """Return where the pod fits once the terminating pods are gone; None if it fits nowhere."""
+    terminating = cluster.terminating
+    if not terminating:
+        return None
+    nodes = place(pod, cluster.without_pods(other.key for other in terminating))
     if not nodes:
         return None
     # Pods on other nodes only matter if none is terminating on the node itself.
-    there = [p for p in leaving if p.pod.spec.node_name in nodes] or leaving
-    taken_at = cluster.snapshot.taken_at or pod.pod.metadata.creation_timestamp
-    return AfterTerminating(tuple(TerminatingPod.of(p.pod, taken_at) for p in there), nodes)
+    awaited = [other for other in terminating if other.pod.spec.node_name in nodes] or terminating
+    now = cluster.snapshot.taken_at or pod.pod.metadata.creation_timestamp
+    return AfterTerminating(tuple(TerminatingPod.of(other.pod, now) for other in awaited), nodes)
 
 
-def _deadlock(pod: PodView, cluster: ClusterView, place: TrySchedule) -> Deadlock | None:
+def _find_deadlock(pod: PodView, cluster: ClusterView, place: TrySchedule) -> Deadlock | None:
+    """Return the deadlock if the pod fits only without old pods that its rollout keeps for now."""
     snapshot = cluster.snapshot
-    deployment = rollable_owner(pod.pod, snapshot)
+    workload = rollable_owner(pod.pod, snapshot)
     replica_set = owner_of(pod.pod.metadata)
-    if deployment is None:
+    if workload is None:
         return None
-    surges_on_node = deployment.one_per_node and deployment.needs_spare_capacity
-    if not (deployment.uses_replica_sets or deployment.replica_limits or surges_on_node):
+    # A DaemonSet with maxSurge starts the new pod beside the old one, on the same node.
+    surges_on_node = workload.one_per_node and workload.needs_spare_capacity
+    if not (workload.uses_replica_sets or workload.replica_limits or surges_on_node):
         return None
-    running = [other for other in pods_of(snapshot, deployment) if cluster.runs(other)]
-    if deployment.uses_replica_sets:
-        older = [other for other in running if owner_of(other.metadata) != replica_set]
+
+    running = [other for other in pods_of(snapshot, workload) if cluster.runs(other)]
+    if workload.uses_replica_sets:
+        old_pods = [other for other in running if owner_of(other.metadata) != replica_set]
     else:
-        label = deployment.revision_label
-        older = [other for other in running if other.labels.get(label) != pod.labels.get(label)]
+        label = workload.revision_label
+        old_pods = [other for other in running if other.labels.get(label) != pod.labels.get(label)]
     available = sum(other.reports_ready is not False for other in running)
-    because = deployment.why_old_pods_stay(pod.pod, len(running), available)
+    # This is "" if maxUnavailable keeps the old pods, and None if one of them may still stop.
+    why_kept = workload.why_old_pods_stay(pod.pod, len(running), available)
     if surges_on_node:
-        older = [other for other in older if other.spec.node_name == target_node_of(pod.pod)]
-        because = "as its maxSurge is above 0"
-    if not older or because is None:
+        old_pods = [other for other in old_pods if other.spec.node_name == target_node_of(pod.pod)]
+        why_kept = "as its maxSurge is above 0"
+    if not old_pods or why_kept is None:
         return None
-    nodes = place(pod, cluster.without_pods(other.key for other in older))
+
+    nodes = place(pod, cluster.without_pods(other.key for other in old_pods))
     if not nodes:
         return None
-    references = tuple(map(PodReference.of, older))
-    limits = deployment.replica_limits
-    unavailable = 0 if limits is None else limits.max_unavailable
-    return Deadlock(ObjectName.of(deployment), unavailable, references, nodes, because)
+    references = tuple(map(PodReference.of, old_pods))
+    limits = workload.replica_limits
+    max_unavailable = 0 if limits is None else limits.max_unavailable
+    return Deadlock(ObjectName.of(workload), max_unavailable, references, nodes, why_kept)
 
 
-def _by_hand(attempt: Attempt, cluster: ClusterView, scheduler: Scheduler) -> ByHand | None:
+def _find_manual_deletion(
+    attempt: Attempt, cluster: ClusterView, scheduler: Scheduler
+) -> ByHand | None:
     """Return the lower-priority pods whose manual deletion would let the pod fit, or None."""
-    is_enough = extra_work_limit(1 / 25)  # this runs for every pod of an overview
+    # This runs for every pod in the list of all Pending pods, so it gets a small share of work.
+    is_out_of_work = extra_work_limit(1 / 25)
     pod = attempt.pod.pod
     for deletions in deletion_candidates(attempt, cluster)[:_MAX_DELETION_TRIALS]:
-        keys = tuple(key for each in deletions for key in each.pods)
-        without = cluster.without_objects(Pod, keys)
-        after = quick_attempt(without.view(pod), without, scheduler)
-        fits = after.winners and after.outcome is FilterResult.FITS
-        if fits and not unattachable_nodes(pod, after.winners, without):
-            placed = scheduler.bind(after.pod, without, after.winners[0])
-            claims = (
-                claims_left_behind(d.pods, pod, cluster, placed, scheduler) for d in deletions
+        keys = tuple(key for deletion in deletions for key in deletion.pods)
+        freed = cluster.without_objects(Pod, keys)
+        retry = quick_attempt(freed.view(pod), freed, scheduler)
+        fits = retry.winners and retry.outcome is FilterResult.FITS
+        if fits and not unattachable_nodes(pod, retry.winners, freed):
+            placed = scheduler.bind(retry.pod, freed, retry.winners[0])
+            # The deletion is no solution if it only leaves other pods without a node.
+            replacements_fit = all(
+                claims_left_behind(deletion.pods, pod, cluster, placed, scheduler) is not None
+                for deletion in deletions
             )
-            if None not in claims:
-                return ByHand.of(keys, after.winners, attempt, cluster)
-        if is_enough():
+            if replacements_fit:
+                return ByHand.of(keys, retry.winners, attempt, cluster)
+        if is_out_of_work():
             break
     return None

@@ -1,4 +1,9 @@
-"""Outlook: whether a problem ends if nobody acts."""
+"""Tells whether a pod's problem ends if nobody acts.
+
+An answer has one sentence on this, its *outlook*: for example "It will not fix itself." or "It
+waits until its image is pulled." A diagnosis may choose its own outlook, and otherwise gets
+`default_outlook`. An outlook of None means that kschedx cannot tell, and says nothing.
+"""
 
 import enum
 from collections.abc import Iterator, Mapping
@@ -20,6 +25,7 @@ from kschedx.model.cluster.surroundings import has_unknown_event
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.cluster.workload_progress import outdated
 from kschedx.replay.autoscalers.scale_up import Obstacle
+from kschedx.replay.engine.causes.room import InsufficientResource
 from kschedx.replay.simulate.outcome import Outcome
 
 
@@ -35,10 +41,14 @@ class Trend(enum.Enum):
 
 
 class Outlook(Record):
-    """What happens if nobody acts. Only `outlook_of` says that a problem ends."""
+    """What happens if nobody acts.
+
+    A promise that the problem ends needs a simulation, so only `outlook_of` may make one.
+    """
 
     trend: Trend
     clause: str = ""
+    """The words for the placeholder in the sentence of `trend`."""
 
     @property
     def text(self) -> str:
@@ -57,32 +67,37 @@ def waiting_outlook(event: str) -> Outlook:
     return Outlook(Trend.WAITS, event)
 
 
-_RETRIES: Final[Mapping[Obstacle | None, Outlook]] = {
+_RETRY_OUTLOOKS: Final[Mapping[Obstacle | None, Outlook]] = {
     Obstacle.NO_MACHINE: waiting_outlook("the cloud has capacity again"),
     Obstacle.NOT_READY: waiting_outlook("the pool is ready again"),
 }
-"""The outlook of an autoscaler that tries again. After a fault, that may never succeed."""
+"""The outlook if an autoscaler has failed to add a node and tries again, by what stopped it.
+
+After any other failure, the next try may never succeed, so the outlook is unknown.
+"""
 
 
-def outlook_of(waiting: Outcome, *, has_joined: bool = False) -> Outlook | None:
-    """Return the outlook from a simulation of waiting; None if no pod is known to get a node.
+def outlook_of(outcome: Outcome, *, has_joined: bool = False) -> Outlook | None:
+    """Return the outlook from a simulation in which nobody acts.
 
-    `has_joined` is whether a new node has registered already, and is still starting.
+    Return None if no pod is known to get a node. `has_joined` is whether a new node has registered
+    already, and is still starting.
     """
-    if waiting.not_checked or not waiting.best.placed:
+    # `outcome` is the result of the worst order of events, and `outcome.best` that of the best.
+    if outcome.not_checked or not outcome.best.placed:
         return None
-    if waiting.best.placed < waiting.waiting:
-        return Outlook(Trend.ENDS_IN_PART, scheduled_pods(waiting))
-    if waiting.placed < waiting.waiting:
-        return Outlook(Trend.MAY_END, f"depending on timing, {scheduled_pods(waiting)}")
-    trend = Trend.ENDS if waiting.best.reaches_goal else Trend.ENDS_IN_PART
-    if waiting.victims:
-        return Outlook(trend, f"after preemption, {scheduled_pods(waiting)}")
-    if has_joined and waiting.added_count == waiting.best.added_count == 1:
-        return Outlook(trend, f"once the new node has started, {scheduled_pods(waiting)}")
-    if added := growth(waiting):
-        return Outlook(trend, f"{added}, and {scheduled_pods(waiting)}")
-    return Outlook(trend, scheduled_pods(waiting))
+    if outcome.best.placed < outcome.waiting:
+        return Outlook(Trend.ENDS_IN_PART, scheduled_pods(outcome))
+    if outcome.placed < outcome.waiting:
+        return Outlook(Trend.MAY_END, f"depending on timing, {scheduled_pods(outcome)}")
+    trend = Trend.ENDS if outcome.best.reaches_goal else Trend.ENDS_IN_PART
+    if outcome.victims:
+        return Outlook(trend, f"after preemption, {scheduled_pods(outcome)}")
+    if has_joined and outcome.added_count == outcome.best.added_count == 1:
+        return Outlook(trend, f"once the new node has started, {scheduled_pods(outcome)}")
+    if new_nodes_clause := growth(outcome):
+        return Outlook(trend, f"{new_nodes_clause}, and {scheduled_pods(outcome)}")
+    return Outlook(trend, scheduled_pods(outcome))
 
 
 def default_outlook(evidence: Evidence) -> Outlook | None:
@@ -94,15 +109,18 @@ def default_outlook(evidence: Evidence) -> Outlook | None:
     has_joined = scale_up is not None and scale_up.has_joined
     if outcome is not None and (simulated := outlook_of(outcome, has_joined=has_joined)):
         return simulated
+
+    # Without a simulated result, say what the pod waits for, and promise nothing.
     if verdict is PreemptionVerdict.WOULD_EVICT:
         return waiting_outlook("preemption has made room for it")
     if scale_up is not None and scale_up.adds:
         return waiting_outlook(f"{scale_up.autoscaler} has added a node")
     if scale_up is not None and scale_up.retries and scale_up.obstacle is not Obstacle.QUOTA:
-        return _RETRIES.get(scale_up.obstacle)
+        return _RETRY_OUTLOOKS.get(scale_up.obstacle)
     if evidence.situation not in LACKS_A_NODE - {Situation.REJECTED_BEFORE_NODES}:
         return None
-    if verdict is PreemptionVerdict.NOT_CHECKED or (scale_up is not None and scale_up.adds is None):
+    is_scale_up_unknown = scale_up is not None and scale_up.adds is None
+    if verdict is PreemptionVerdict.NOT_CHECKED or is_scale_up_unknown:
         return None
     if nodes := _recovering_nodes(evidence):
         return waiting_outlook(f"{join_few_names(nodes, 'or')} can be used again")
@@ -122,14 +140,17 @@ def old_pods_outlook(evidence: Evidence) -> Iterator[str]:
     if (owner := rollable_owner(pod, snapshot)) is None:
         return
     pods = pods_of(snapshot, owner)
-    old = outdated(owner, pods, snapshot)
-    count = sum(each.ready and each.key in old for each in pods)
-    if count and pod.key not in old:
+    old_keys = outdated(owner, pods, snapshot)
+    count = sum(other.ready and other.key in old_keys for other in pods)
+    if count and pod.key not in old_keys:
         yield f"{format_count(count, 'old pod')} {inflect(count, 'keeps', 'keep')} serving."
 
 
 def _recovering_nodes(evidence: Evidence) -> list[str]:
-    """Return the nodes that would take the pod once they are healthy. A cordon stays."""
+    """Return the nodes that would take the pod once they are healthy again.
+
+    Cordoned nodes are left out, because a cordon does not end by itself.
+    """
     by_node = evidence.causes.by_node
     what_if = evidence.what_if
     nodes = {*what_if.recoverable, *what_if.preempts_on}
@@ -137,19 +158,30 @@ def _recovering_nodes(evidence: Evidence) -> list[str]:
 
 
 def job_in_the_way(evidence: Evidence) -> str:
-    """Return a workload that ends by itself, on a node that then has room; else empty."""
-    if (shortage := evidence.shortage) is None:
+    """Return a workload, such as "Job backup", whose pods will end and make room for the pod.
+
+    It is the largest on the first node that has room once all such pods there have ended. Return ""
+    if there is no such node.
+    """
+    shortage = evidence.shortage
+    if shortage is None:
         return ""
-    for name in shortage.nodes:
-        jobs = evidence.cluster.cached_for_pods(_pods_that_end, name)
-        if jobs and all(
-            cause.short_by() <= sum(pod.requests.get(resource, 0) for pod in jobs)
-            for resource, cause in shortage.lacks(name).items()
-            if resource != PODS
-        ):
-            largest = max(jobs, key=lambda pod: pod.requests.get(shortage.resource, 0))
+    for node in shortage.nodes:
+        job_pods = evidence.cluster.cached_for_pods(_pods_that_end, node)
+        if job_pods and _frees_enough(job_pods, shortage.lacks(node)):
+            largest = max(job_pods, key=lambda pod: pod.requests.get(shortage.resource, 0))
             return evidence.workload_of(largest.pod)
     return ""
+
+
+def _frees_enough(pods: list[PodView], lacking: Mapping[str, InsufficientResource]) -> bool:
+    """Return whether these pods together request at least what is lacking, for each resource."""
+    for resource, cause in lacking.items():
+        if resource == PODS:
+            continue  # any pod that ends frees a slot
+        if sum(pod.requests.get(resource, 0) for pod in pods) < cause.short_by():
+            return False
+    return True
 
 
 def _pods_that_end(cluster: ClusterView, node: str) -> list[PodView]:
@@ -157,7 +189,10 @@ def _pods_that_end(cluster: ClusterView, node: str) -> list[PodView]:
 
 
 def controller_need(evidence: Evidence, *objects: Object, certain: bool = False) -> Need:
-    """Return the need for the controller manager, which could act since all `objects` exist."""
+    """Return a `Need` which says that the pod waits for kube-controller-manager to act.
+
+    The wait counts from the moment at which the pod and all `objects` existed.
+    """
     waited = evidence.lasted(objects)
     return Need(NeedKind.PODS, "kube-controller-manager", waited=waited, certain=certain)
 
@@ -166,6 +201,6 @@ def is_worth_waiting(evidence: Evidence) -> bool:
     """Return whether a preemption or an autoscaler will get the pod a node."""
     preemption = evidence.preemption
     if preemption is not None and preemption.verdict is PreemptionVerdict.WOULD_EVICT:
-        # Whether terminating pods will end is the diagnosis's to say.
+        # Victims that are already terminating may be stuck. The pod's diagnosis judges that.
         return not all(victim.terminating for victim in preemption.victims)
     return evidence.gets_new_node

@@ -1,4 +1,9 @@
-"""The Preemption rows: whom the scheduler evicts for a pod, or why it evicts nobody."""
+"""Explains whom the scheduler evicts for a Pending pod, or why it evicts nobody.
+
+The results are *rows*, the labelled lines of an answer, such as "Preemption: cannot help now: no
+pod there has a lower priority". A row that is a *detail* is shown only with `--details`. In the
+`Evidence` about a pod, `left` has the nodes that the pod may use, grouped by why they reject it.
+"""
 
 from collections.abc import Iterable, Iterator
 from typing import Final
@@ -32,19 +37,24 @@ from kschedx.replay.engine.causes.neighbours import (
 from kschedx.replay.engine.causes.optional import NO_DEVICES
 
 _KEEPS_DEVICES: Final = "the scheduler never takes devices from running pods"
-_FATES: Final = {
+_FATE_PREDICATES: Final = {
     Fate.NOT_RECREATED: ("has no controller to bring it back", "have no controller"),
     Fate.NO_NODE: ("then fits no node", "then fit no node"),
     Fate.PREEMPTS: ("then preempts in turn", "then preempt in turn"),
     Fate.FITS: ("fits elsewhere", "fit elsewhere"),
 }
-_OF_PRIORITY: Final = (PreemptionVerdict.CANNOT_HELP, PreemptionVerdict.NOT_ELIGIBLE)
-_NOT_BY_PODS: Final = (NoPodToBeNear, SkewTooLarge, StorageExhausted)
-"""The causes among those of neighbours and capacity that nobody expects an eviction to remove."""
+"""The words for what becomes of the victims: for one victim, and for several."""
+_PRIORITY_DEPENDENT_VERDICTS: Final = (
+    PreemptionVerdict.CANNOT_HELP,
+    PreemptionVerdict.NOT_ELIGIBLE,
+)
+"""The results of a preemption dry run that another PriorityClass may change."""
+_CAUSES_BEYOND_EVICTION: Final = (NoPodToBeNear, SkewTooLarge, StorageExhausted)
+"""The causes about capacity or other pods that nobody expects an eviction to remove."""
 
 
 def victim_rows(evidence: Evidence) -> tuple[Row, ...]:
-    """Return whom the workload's pods evict if nobody acts, whatever the diagnosis is."""
+    """Return rows on the pods that the pod's whole workload evicts in a simulation of waiting."""
     outcome = evidence.waiting_outcome
     if outcome is None or outcome.not_checked or not outcome.harm.most:
         return ()
@@ -53,50 +63,54 @@ def victim_rows(evidence: Evidence) -> tuple[Row, ...]:
 
 
 def preemption_rows(evidence: Evidence) -> Iterator[Row]:
-    """Yield what preemption does for the one pod. Nothing, if it cannot matter to the pod."""
+    """Yield rows on what preemption does for this one pod; none if no pods are in its way."""
     preemption = evidence.preemption
     if preemption is not None and preemption.verdict is PreemptionVerdict.WOULD_EVICT:
         names = name_pods((victim.pod.key for victim in preemption.victims), evidence)
-        yield _row(f"for one pod, evicts {names} from {preemption.nodes[0]}")
+        yield _preemption_row(f"for one pod, evicts {names} from {preemption.nodes[0]}")
     elif _is_blocked_by_pods(evidence):
         yield from _no_preemption_rows(evidence)
 
 
 def _is_blocked_by_pods(evidence: Evidence) -> bool:
-    """Return whether room, a port or a neighbour keeps the pod off a node that is large enough."""
+    """Return whether other pods keep the pod off a node that is large enough for it.
+
+    They may use up the node's resources, hold a host port, or conflict through an anti-affinity.
+    """
     if evidence.what_if.by_hand is not None or evidence.what_if.preempts_on:
         return True
     if (shortage := evidence.shortage) is not None and shortage.too_small and not shortage.others:
         return False
-    groups = (group for group in evidence.left if not isinstance(group.cause, _NOT_BY_PODS))
+    groups = (
+        group for group in evidence.left if not isinstance(group.cause, _CAUSES_BEYOND_EVICTION)
+    )
     return any(group.stage in (FunnelStage.NEIGHBOURS, FunnelStage.CAPACITY) for group in groups)
 
 
-def _row(text: str) -> Row:
+def _preemption_row(text: str) -> Row:
     return Row(Label.PREEMPTION, text, is_replayed=True)
 
 
 def name_pods(keys: Iterable[str], evidence: Evidence) -> str:
     """Describe pods by their workloads, such as "pod debug and 2 pods of Deployment web"."""
-    views = evidence.cluster.pod_views()  # a snapshot lacks the pods of a simulation
+    views = evidence.cluster.pod_views()  # the snapshot lacks the pods that a simulation created
     pods = {
         key: views[key].pod if key in views else evidence.snapshot.all(Pod)[key] for key in keys
     }
-    by_workload: dict[str, list[str]] = {}
+    keys_by_workload: dict[str, list[str]] = {}
     for key, pod in pods.items():
-        by_workload.setdefault(evidence.workload_of(pod), []).append(key)
-    if len(by_workload) > 1 and all(len(pod_keys) == 1 for pod_keys in by_workload.values()):
-        return (
-            "pods "
-            f"{join_few_names([evidence.name(pod_keys[0]) for pod_keys in by_workload.values()])}"
-        )
-    names = [
-        f"pod {evidence.name(pod_keys[0])}"
-        if len(pod_keys) == 1
-        else f"{len(pod_keys)} pods of {workload}"
-        for workload, pod_keys in by_workload.items()
-    ]
-    return join_few_names(names)
+        keys_by_workload.setdefault(evidence.workload_of(pod), []).append(key)
+
+    # With one pod of each workload, say "pods a and b" rather than "pod a and pod b".
+    if len(pods) > 1 and len(keys_by_workload) == len(pods):
+        return f"pods {join_few_names([evidence.name(key) for key in pods])}"
+    phrases = []
+    for workload, pod_keys in keys_by_workload.items():
+        if len(pod_keys) == 1:
+            phrases.append(f"pod {evidence.name(pod_keys[0])}")
+        else:
+            phrases.append(f"{len(pod_keys)} pods of {workload}")
+    return join_few_names(phrases)
 
 
 def _no_preemption_rows(evidence: Evidence) -> Iterator[Row]:
@@ -108,16 +122,17 @@ def _no_preemption_rows(evidence: Evidence) -> Iterator[Row]:
     elif by_hand is not None:
         pods = name_pods(by_hand.pods, evidence)
         why = why_by_hand(by_hand, evidence)
-        yield _row(f"it would fit {by_hand.nodes[0]} without {pods}, but {why}")
+        yield _preemption_row(f"it would fit {by_hand.nodes[0]} without {pods}, but {why}")
     elif nodes := evidence.what_if.preempts_on:
-        yield _row(f"can help once {join_few_names(nodes, 'or')} can be used again")
+        yield _preemption_row(f"can help once {join_few_names(nodes, 'or')} can be used again")
     elif why := why_not_tried(evidence) or _why_no_victims(evidence):
-        # For a port or a neighbour, only a priority raises the question.
-        is_asked = evidence.pod.priority and not (
+        # If a host port or an anti-affinity is in the way, users expect preemption only from a pod
+        # that has a priority, and only if the answer is not about an autoscaler.
+        is_expected = evidence.pod.priority and not (
             evidence.gets_new_node or refusal_clause(evidence)
         )
-        is_shown = _lacks_room(evidence) or (is_asked and not _blocks_itself(evidence))
-        yield replace(_cannot_help(why), is_detail=not is_shown)
+        is_shown = _lacks_room(evidence) or (is_expected and not _blocks_itself(evidence))
+        yield replace(_cannot_help_row(why), is_detail=not is_shown)
 
 
 def _lacks_room(evidence: Evidence) -> bool:
@@ -125,18 +140,18 @@ def _lacks_room(evidence: Evidence) -> bool:
 
 
 def may_need_priority(evidence: Evidence) -> bool:
-    """Return whether the pod lacks room that pods hold which it may not preempt."""
+    """Return whether the pod lacks capacity that is held by pods which it may not preempt."""
     preemption = evidence.preemption
-    if not (evidence.waiting and preemption and preemption.verdict in _OF_PRIORITY):
+    if not (evidence.waiting and preemption and preemption.verdict in _PRIORITY_DEPENDENT_VERDICTS):
         return False
     if evidence.pod.status.nominated_node_name:  # it waits for its victims
         return False
-    is_known = PRIORITY not in evidence.snapshot.unknown_fields_in(Pod)
-    return is_known and _lacks_room(evidence) and _is_blocked_by_pods(evidence)
+    priorities_are_known = PRIORITY not in evidence.snapshot.unknown_fields_in(Pod)
+    return priorities_are_known and _lacks_room(evidence) and _is_blocked_by_pods(evidence)
 
 
 def lowest_priority_that_helps(evidence: Evidence) -> HelpfulPriority | None:
-    """Return the lowest priority with which the pod preempts."""
+    """Return the lowest priority with which the pod preempts; None if no priority helps."""
     assert evidence.waiting is not None
     scheduler = evidence.waiting.control_plane.scheduler_for(evidence.pod)
     replay = PriorityReplay(evidence.pod, evidence.cluster, scheduler)
@@ -146,45 +161,53 @@ def lowest_priority_that_helps(evidence: Evidence) -> HelpfulPriority | None:
 def priority_row(
     helpful: HelpfulPriority | None, evidence: Evidence, displacement: Suspect | None
 ) -> Row:
-    """Return which priority would let the pod preempt, whom it would evict, and where that ends.
+    """Return a row on whom the pod would evict with a higher priority, and what becomes of them.
 
-    The row is a detail if the problem only moves to pods other than those of the `displacement`,
-    which took the pod's place. A DaemonSet's pod has no other way to its node, so its row stays.
+    `helpful` is the result of `lowest_priority_that_helps`. `displacement` has the pods that have
+    recently taken the pod's place, if any. The row is only a detail if the priority would leave
+    pods of other workloads than theirs without a node.
     """
     if helpful is None:
-        return _row("no priority would change that")
+        return _preemption_row("no priority would change that")
     assert evidence.waiting is not None
-    (higher, chosen), plane = helpful, evidence.waiting.control_plane
+    higher, chosen = helpful
+    control_plane = evidence.waiting.control_plane
     priority = higher.class_words if higher.priority_class else "a higher priority"
-    victims = name_pods((each.key for each in chosen.victims), evidence)
-    evicts = f"with {priority}, it would evict {victims}"
-    own = evidence.workload_of(evidence.pod)
-    if any(evidence.workload_of(each.pod) == own for each in chosen.victims):
-        return _row(evicts)  # a rollout may not replace an old pod
-    pod = evidence.cluster.view(evidence.pod.with_spec(priority=higher.priority))
-    end = fate_of(pod, chosen, evidence.cluster, plane)
-    if end.fate is Fate.UNKNOWN:
-        return _row(evicts)
-    which = "which" if end.count == len(chosen.victims) else f"of which {end.count}"
-    verbs = _FATES[end.fate]
+    victims = name_pods((victim.key for victim in chosen.victims), evidence)
+    eviction = f"with {priority}, it would evict {victims}"
+    own_workload = evidence.workload_of(evidence.pod)
+    if any(evidence.workload_of(victim.pod) == own_workload for victim in chosen.victims):
+        # The victims' fate is left open, because a rollout may not replace an old pod.
+        return _preemption_row(eviction)
+    raised_pod = evidence.cluster.view(evidence.pod.with_spec(priority=higher.priority))
+    worst = fate_of(raised_pod, chosen, evidence.cluster, control_plane)
+    if worst.fate is Fate.UNKNOWN:
+        return _preemption_row(eviction)
+
+    which = "which" if worst.count == len(chosen.victims) else f"of which {worst.count}"
+    predicates = _FATE_PREDICATES[worst.fate]
     is_detail = False
-    if end.fate is Fate.NO_NODE:
+    if worst.fate is Fate.NO_NODE:
         if _has_old_pods(evidence):
-            verbs = "then waits for room", "then wait for room"
-        elif plane.autoscaling is not None:
-            verbs = "then needs a new node", "then need a new node"
+            predicates = "then waits for room", "then wait for room"
+        elif control_plane.autoscaling is not None:
+            predicates = "then needs a new node", "then need a new node"
         elif _hits_bystanders(chosen, displacement, evidence):
-            evicts = f"{priority} would only move the problem: it evicts {victims}"
+            eviction = f"{priority} would only move the problem: it evicts {victims}"
+            # A DaemonSet's pod has no other way to its node, so its row is always shown.
             is_detail = not is_one_per_node(evidence.pod)
-    return replace(_row(f"{evicts}, {which} {inflect(end.count, *verbs)}"), is_detail=is_detail)
+    text = f"{eviction}, {which} {inflect(worst.count, *predicates)}"
+    return replace(_preemption_row(text), is_detail=is_detail)
 
 
 def _hits_bystanders(
     chosen: PreemptionCandidate, displacement: Suspect | None, evidence: Evidence
 ) -> bool:
     """Return whether any victim belongs to a workload that did not take the pod's place."""
-    takers = set(map(evidence.workload_of, displacement.pods if displacement else ()))
-    return any(evidence.workload_of(victim.pod) not in takers for victim in chosen.victims)
+    displacing_workloads = set(map(evidence.workload_of, displacement.pods if displacement else ()))
+    return any(
+        evidence.workload_of(victim.pod) not in displacing_workloads for victim in chosen.victims
+    )
 
 
 def _has_old_pods(evidence: Evidence) -> bool:
@@ -192,22 +215,22 @@ def _has_old_pods(evidence: Evidence) -> bool:
     outcome = evidence.waiting_outcome
     if outcome is not None and outcome.replaces_pods:
         return True
-    item = template_owner(evidence.pod, evidence.snapshot)
-    pods = pods_of(evidence.snapshot, item) if isinstance(item, Workload) else ()
-    return any(owner_of(each.metadata) != owner_of(evidence.pod.metadata) for each in pods)
+    workload = template_owner(evidence.pod, evidence.snapshot)
+    pods = pods_of(evidence.snapshot, workload) if isinstance(workload, Workload) else ()
+    return any(owner_of(pod.metadata) != owner_of(evidence.pod.metadata) for pod in pods)
 
 
 def low_priority_row(evidence: Evidence) -> Row:
     """Return the row that says that the pod's own priority is too low."""
-    return _cannot_help(_why_no_victims(evidence))
+    return _cannot_help_row(_why_no_victims(evidence))
 
 
-def _cannot_help(why: str) -> Row:
-    return _row(f"cannot help now: {why}")
+def _cannot_help_row(why: str) -> Row:
+    return _preemption_row(f"cannot help now: {why}")
 
 
 def _blocks_itself(evidence: Evidence) -> bool:
-    """Return whether only pods of the pod's own workload are in its way, and no lack of room."""
+    """Return whether only pods of the pod's own workload are in its way, and capacity is not."""
     groups = [group for group in evidence.left if group.stage >= FunnelStage.NEIGHBOURS]
     if any(group.stage is FunnelStage.CAPACITY for group in groups):
         return False
@@ -233,7 +256,8 @@ def why_not_tried(evidence: Evidence) -> str:
         return ""
     if spec.preemption_policy == PREEMPT_NEVER:
         name = spec.priority_class_name
-        return f"{f'PriorityClass {name}' if name else 'the pod'} has preemptionPolicy Never"
+        policy_source = f"PriorityClass {name}" if name else "the pod"
+        return f"{policy_source} has preemptionPolicy Never"
     return preemption.why_not
 
 
@@ -242,19 +266,20 @@ def _why_no_victims(evidence: Evidence) -> str:
     preemption = evidence.attempt.preemption
     if preemption is None:
         return ""
-    left = set(evidence.funnel.remaining_nodes)
-    if not left.isdisjoint(preemption.still_rejected):
+    usable_nodes = set(evidence.funnel.remaining_nodes)
+    if not usable_nodes.isdisjoint(preemption.still_rejected):
         return "evicting all pods of lower priority would not be enough on any node"
-    nodes = [node for node in preemption.no_victims if node in left]
+    nodes = [node for node in preemption.no_victims if node in usable_nodes]
     if not nodes:
-        in_use = evidence.situation is Situation.FULL_NOW and evidence.only_left(
-            NO_DEVICES.if_loaded
-        )
-        return _KEEPS_DEVICES if in_use else ""
+        is_full = evidence.situation is Situation.FULL_NOW
+        return _KEEPS_DEVICES if is_full and evidence.only_left(NO_DEVICES.if_loaded) else ""
+    # If the input hides the priorities of pods, only the real scheduler's message can confirm that
+    # none is lower.
     is_assumed = evidence.pod.priority > 0 and PRIORITY in evidence.snapshot.unknown_fields_in(Pod)
     if is_assumed and "No preemption victims" not in evidence.agreement.recorded:
         return ""
-    return f"no pod {f'on {nodes[0]}' if len(nodes) == 1 else 'there'} has a lower priority"
+    where = f"on {nodes[0]}" if len(nodes) == 1 else "there"
+    return f"no pod {where} has a lower priority"
 
 
 def why_by_hand(by_hand: ByHand, evidence: Evidence) -> str:

@@ -1,7 +1,8 @@
-"""Whether priorities have anything to do with a pod's problem.
+"""Decides whether priorities have anything to do with a pod's problem.
 
-In a full cluster, a higher priority would help almost any pod, at the cost of others. So a card
-mentions preemption, and offers a priority, only for the pods that have a claim to one.
+In a full cluster, a higher priority would help almost any pod, at the cost of others. So an answer
+mentions preemption, and offers a higher priority as a fix, only if the pod has a special reason to
+go first. An example is a database pod whose volume ties it to one node.
 """
 
 from typing import TYPE_CHECKING
@@ -20,13 +21,19 @@ if TYPE_CHECKING:
 def has_claim_to_priority(
     pod: Pod, snapshot: Snapshot, culprit: "Culprit | None", *, waits_for_old_pods: bool
 ) -> bool:
-    """Return whether another pod took the place of `pod`, or a volume ties it to its nodes."""
+    """Return whether another pod took the place of `pod`, or a volume ties `pod` to its nodes.
+
+    `culprit` has the recent changes that are to blame for the pod's state, if any were found.
+    `waits_for_old_pods` is whether the old pods of its own rollout are in the pod's way.
+    """
     if culprit is not None and culprit.displacement is not None:
         return True
     # The volume is no reason to outrank others if only the workload's old pod is in the way, or if
     # the pod would fit without the workload's own change.
     suspects = culprit.suspects if culprit else ()
-    is_own_fault = any(each.is_own and each.revision and each.change.suffices for each in suspects)
+    is_own_fault = any(
+        suspect.is_own and suspect.revision and suspect.change.suffices for suspect in suspects
+    )
     if waits_for_old_pods or is_own_fault:
         return False
     return any(volume_node_affinity(volume) for _, volume in bound_volumes(pod, snapshot))
@@ -37,7 +44,7 @@ def outranks_running_pods(evidence: Evidence) -> bool:
     snapshot = evidence.snapshot
     priority = evidence.pod.priority
     if snapshot.lacks_pods or PRIORITY in snapshot.unknown_fields_in(Pod):
-        return priority > 0
+        return priority > 0  # assume that the unknown pods have the default priority, 0
     return evidence.cluster.cached_for_pods(_has_pod_below, priority)
 
 

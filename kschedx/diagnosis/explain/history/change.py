@@ -1,4 +1,9 @@
-"""RecentChange: one change in the past of a cluster, and Suspect: how to take it back."""
+"""The records for a recent change in a cluster, which may be why a pod no longer runs.
+
+A `RecentChange` is what the answer shows, such as "Deployment crawler grew from 3 to 8 replicas,
+about 5h ago". A `Suspect` adds what is needed to undo that change in a copy of the cluster, so that
+kschedx can test whether the pod would run without it.
+"""
 
 import enum
 from typing import Any, Final, Self
@@ -15,7 +20,10 @@ from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.units import Unit
 
 _MIN_ESTIMATED_SECONDS: Final = 600
-"""Without the snapshot's time, the clock may be behind by a kubelet's heartbeat."""
+"""The lowest age that is shown as "about" if the current time is only an estimate.
+
+That estimate may be behind by the interval of a kubelet's heartbeat.
+"""
 _MINUTE: Final = 60
 
 
@@ -44,7 +52,9 @@ class RecentChange(Record):
     object: ObjectName
     """The changed object; the first, if several nodes were changed alike."""
     who: Hidden[str]
+    """The subject of `message`, such as "Deployment ops/crawler"."""
     what: Hidden[str]
+    """The rest of `message`, such as "grew from 3 to 8 replicas"."""
     time: str | None = None
     """When it was made; null unless that is certain."""
     manager: str = ""
@@ -64,7 +74,10 @@ class RecentChange(Record):
         return f"{self.who} {self.what}"
 
     def dated(self, time: str | None, calendar: Calendar) -> Self:
-        """Return the change with a time that is certain."""
+        """Return a copy with this time and its age in words; unchanged if the age is unknown.
+
+        Call this only with a time at which the change was certainly made.
+        """
         seconds = age_of(time, calendar)
         if seconds is None:
             return self
@@ -75,42 +88,47 @@ class RecentChange(Record):
 
     @property
     def clause(self) -> str:
+        """The `message`, followed by the age if that is known."""
         return ", ".join(filter(None, (self.message, self.age)))
 
 
 class Suspect(Record):
-    """A recent change, with the objects as they were before it."""
+    """A recent change that may be to blame, with what is needed to undo it."""
 
     change: RecentChange
     added: tuple[Object, ...] = ()
-    """The objects that it has added, such as pods."""
+    """The objects that would not be there without the change, such as new pods."""
     earlier: tuple[Object, ...] = ()
-    """The objects that it has changed, as they were."""
+    """The objects that the change has modified, as they were before."""
     revision: Revision | None = None
-    """The earlier revision, if it is a change of a pod template."""
+    """The earlier revision if a pod template has changed; otherwise None."""
     replicas: int | None = None
     """The earlier number of replicas, if a workload is new or has grown."""
     is_own: bool = False
-    """Whether it is a change of the waiting pod's own workload."""
+    """Whether the changed object is the very workload that is being explained."""
 
     @property
     def pods(self) -> list[Pod]:
-        """The pods that it has added or changed."""
+        """The pods that the change has added or modified."""
         return [item for item in (*self.added, *self.earlier) if isinstance(item, Pod)]
 
     @property
     def is_of_nodes(self) -> bool:
+        """Whether the changed objects are nodes."""
         return self.change.object.kind == Node.kind_name
 
     def with_change(self, **fields: Any) -> Self:
+        """Return a copy in which these fields of `change` are replaced."""
         return replace(self, change=replace(self.change, **fields))
 
 
 def in_one_unit(resource: str, *quantities: Quantity) -> list[str]:
-    """Return an earlier and a present amount so that they are easy to compare."""
+    """Format amounts of a resource in the same unit, so that they are easy to compare."""
     if not all(map(is_quantity, quantities)):
         return list(map(str, quantities))
-    first, *others = amounts = [full_amount(resource, quantity) for quantity in quantities]
+    amounts = [full_amount(resource, quantity) for quantity in quantities]
+    first, *others = amounts
     unit = Unit.of(resource, first, others)
-    shown = [unit.number(amount) for amount in amounts]
-    return shown if len(set(shown)) == len(shown) else format_amounts(resource, *amounts)
+    texts = [unit.number(amount) for amount in amounts]
+    are_distinct = len(set(texts)) == len(texts)  # rounding may make two amounts look equal
+    return texts if are_distinct else format_amounts(resource, *amounts)

@@ -1,7 +1,13 @@
-"""Finds the pods that preempted a pod's predecessor, or got its node just as it was replaced."""
+"""Finds the pods that have taken a Pending pod's place.
+
+The pod's *predecessor* is the pod that it replaces, such as the earlier db-0. Other pods may have
+preempted the predecessor. Or they may have got its node in the short time between its end and the
+scheduling of the new pod. The result is a `Suspect`: a recent change that may be to blame, with the
+pods that it has added.
+"""
 
 import math
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import islice
 from typing import Final
 
@@ -23,122 +29,145 @@ from kschedx.model.cluster.ownership import rollable_owner, workload_kind
 from kschedx.model.cluster.pod_workload import BARE_POD, top_workload, workload_kind_and_name
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.revisions import is_of_revision
-from kschedx.model.snapshot.snapshot import Snapshot
 
 _MAX_GAP_SECONDS: Final = 15
 """How long a controller and the scheduler may take to react once the old pod has stopped."""
 _MAX_NODES: Final = 3
-"""On this many nodes, the pod is replayed without the pods that have just come."""
+"""The most nodes on which to test whether the pod would fit without newly arrived pods."""
 
 
 def displacement_of(evidence: Evidence) -> Suspect | None:
-    """Return who has the place of the pod's predecessor; None if the pod replaces none."""
+    """Return the change by which other pods took the place of the pod's predecessor, or None."""
     if evidence.subject is not None or not (evidence.exists and evidence.left):
         return None
-    return _preemption(evidence) or _taken_place(evidence)
+    return _find_preemption(evidence) or _find_taken_place(evidence)
 
 
-def _suspect(code: ChangeCode, pods: Sequence[Pod], what: str, evidence: Evidence) -> Suspect:
-    """Return the change that these pods have made. The first names its object."""
+def _make_suspect(code: ChangeCode, pods: Sequence[Pod], what: str, evidence: Evidence) -> Suspect:
+    """Return the arrival of these pods as a suspect. `what` says in words what they did.
+
+    The workload of the first pod counts as the changed object.
+    """
     who = workloads_of(pods, evidence)
     kind, name = workload_kind_and_name(pods[0], evidence.snapshot)
-    item = ObjectName(Pod.kind_name if kind == BARE_POD else kind, pods[0].namespace, name)
+    workload = ObjectName(Pod.kind_name if kind == BARE_POD else kind, pods[0].namespace, name)
     nodes = tuple(sorted({pod.spec.node_name for pod in pods} - {""}))
-    return Suspect(RecentChange(code, item, who, what, nodes=nodes), tuple(pods))
+    return Suspect(RecentChange(code, workload, who, what, nodes=nodes), added=tuple(pods))
 
 
-def _preemption(evidence: Evidence) -> Suspect | None:
-    found = Preemptions.of(evidence)
-    if found is None or not (found.are_of_predecessor and found.preemptors):
+def _find_preemption(evidence: Evidence) -> Suspect | None:
+    """Return the preemption of the pod's predecessor, if events show it and a preemptor exists."""
+    preemptions = Preemptions.of(evidence)
+    if preemptions is None or not (preemptions.are_of_predecessor and preemptions.preemptors):
         return None
-    what = (
-        f"preempted {format_count(len(found.events), 'pod')} of this workload{found.with_classes}"
-    )
-    suspect = _suspect(ChangeCode.PREEMPTED, found.preemptors, what, evidence)
-    return replace(suspect, change=suspect.change.dated(found.time, evidence.cluster.calendar))
+    victims = format_count(len(preemptions.events), "pod")
+    what = f"preempted {victims} of this workload{preemptions.with_classes}"
+    suspect = _make_suspect(ChangeCode.PREEMPTED, preemptions.preemptors, what, evidence)
+    change = suspect.change.dated(preemptions.time, evidence.cluster.calendar)
+    return replace(suspect, change=change)
 
 
-def _taken_place(evidence: Evidence) -> Suspect | None:
-    pod = evidence.pod
+def _find_taken_place(evidence: Evidence) -> Suspect | None:
+    """Return the pods that got a node just as the pod was replaced, if it fits without them."""
     cluster = evidence.cluster
     if evidence.shortage is None or evidence.replay_in is None or evidence.gets_new_node:
         return None
-    if (window := _time_of_replacement(evidence)) is None:
+    window = _time_of_replacement(evidence)
+    if window is None:
         return None
-    own = top_workload(pod, evidence.snapshot)
-
-    def newcomers(node: str) -> list[Pod]:
-        pods = (view.pod for view in cluster.nodes[node].pods if not view.terminating)
-        new = (each for each in pods if window[0] <= (each.status.start_time or "") <= window[1])
-        others = (each for each in new if top_workload(each, evidence.snapshot) != own)
-        return sorted(others, key=lambda each: (-_waited(each), each.key))
-
-    by_node = (
-        (name, pods) for name in evidence.funnel.remaining_nodes if (pods := newcomers(name))
-    )
-    for name, pods in islice(by_node, _MAX_NODES):
-
-        def fits_without(gone: Iterable[Pod], node: str = name) -> bool:
-            assert evidence.replay_in is not None
-            without = cluster.without_pods(each.key for each in gone)
-            return node in evidence.replay_in(pod, without).attempt.feasible
-
-        if fits_without(pods):
-            needed = _needed(pods, fits_without, evidence.snapshot)
-            what = f"got {name} when this pod was replaced"
-            if (waited := _waited(needed[0])) > _MAX_GAP_SECONDS:
-                what = f"had a pod Pending for {format_nearest(int(waited))}, which {what}"
-            suspect = _suspect(ChangeCode.PLACE_TAKEN, needed, what, evidence)
-            change = suspect.change.dated(needed[0].status.start_time, cluster.calendar)
-            return replace(suspect, change=replace(change, suffices=True))
+    for node, newcomers in islice(_newcomers_by_node(window, evidence), _MAX_NODES):
+        if not _fits_without(newcomers, node, evidence):
+            continue
+        takers = _pods_in_the_way(newcomers, node, evidence)
+        what = f"got {node} when this pod was replaced"
+        waited = _seconds_pending(takers[0])
+        if waited > _MAX_GAP_SECONDS:
+            what = f"had a pod Pending for {format_nearest(int(waited))}, which {what}"
+        suspect = _make_suspect(ChangeCode.PLACE_TAKEN, takers, what, evidence)
+        change = suspect.change.dated(takers[0].status.start_time, cluster.calendar)
+        return replace(suspect, change=replace(change, suffices=True))
     return None
 
 
-def _needed(
-    pods: Sequence[Pod], fits_without: Callable[[Sequence[Pod]], bool], snapshot: Snapshot
-) -> Sequence[Pod]:
-    """Leave out the workloads whose pods only happened to come at the same time."""
+def _newcomers_by_node(
+    window: tuple[str, str], evidence: Evidence
+) -> Iterator[tuple[str, list[Pod]]]:
+    """Yield each usable node on which pods of other workloads started in `window`, with those pods.
+
+    The pod that had been Pending the longest comes first.
+    """
+    earliest, latest = window
+    own_workload = top_workload(evidence.pod, evidence.snapshot)
+    for node in evidence.funnel.remaining_nodes:
+        newcomers = []
+        for view in evidence.cluster.nodes[node].pods:
+            if view.terminating or not earliest <= (view.pod.status.start_time or "") <= latest:
+                continue
+            if top_workload(view.pod, evidence.snapshot) != own_workload:
+                newcomers.append(view.pod)
+        if newcomers:
+            yield node, sorted(newcomers, key=lambda pod: (-_seconds_pending(pod), pod.key))
+
+
+def _fits_without(pods: Iterable[Pod], node: str, evidence: Evidence) -> bool:
+    """Return whether the Pending pod would fit the node if these pods were gone."""
+    assert evidence.replay_in is not None
+    cluster = evidence.cluster.without_pods(pod.key for pod in pods)
+    return node in evidence.replay_in(evidence.pod, cluster).attempt.feasible
+
+
+def _pods_in_the_way(pods: Sequence[Pod], node: str, evidence: Evidence) -> Sequence[Pod]:
+    """Return those of the newly arrived `pods` that must go for the Pending pod to fit the node.
+
+    This leaves out the workloads whose pods only happened to arrive at the same time.
+    """
+    snapshot = evidence.snapshot
     for workload in reversed(dict.fromkeys(top_workload(pod, snapshot) for pod in pods)):
         others = [pod for pod in pods if top_workload(pod, snapshot) != workload]
-        if others and fits_without(others):
+        if others and _fits_without(others, node, evidence):
             pods = others
     return pods
 
 
-def _waited(pod: Pod) -> float:
+def _seconds_pending(pod: Pod) -> float:
+    """Return the seconds from the pod's creation until it started on its node."""
     return max(seconds_between(pod.metadata.creation_timestamp, pod.status.start_time), 0)
 
 
 def _time_of_replacement(evidence: Evidence) -> tuple[str, str] | None:
-    """Return from when until when the place of the pod's predecessor was open to others.
+    """Return the two timestamps between which the predecessor's place was open to other pods.
 
-    The result is None unless the pod has the predecessor's claim, or a rollout has stopped that.
+    Return None unless there is a sign of a predecessor: the pod has a claim that is older than
+    itself, or it belongs to a rollout that stops old pods first.
     """
     pod = evidence.pod
     snapshot = evidence.snapshot
     calendar = evidence.cluster.calendar
-    item = rollable_owner(pod, snapshot)
+    workload = rollable_owner(pod, snapshot)
     created = calendar.seconds(pod.metadata.creation_timestamp)
     kind = workload_kind(pod.metadata.controller)
-    if created is None or (item is not None and item.needs_spare_capacity):
+    # A rollout that needs spare capacity keeps the old pod, so no place has been given up.
+    if created is None or (workload is not None and workload.needs_spare_capacity):
         return None
-    has_its_claim = not kind.has_anonymous_pods and has_older_claim(pod, snapshot)
-    is_rolled = item is not None and _is_rolled_out(pod, item, evidence)
-    if not (pod.metadata.controller and (has_its_claim or is_rolled)):
+    has_inherited_claim = not kind.has_anonymous_pods and has_older_claim(pod, snapshot)
+    is_in_rollout = workload is not None and _is_created_by_rollout(pod, workload, evidence)
+    if not (pod.metadata.controller and (has_inherited_claim or is_in_rollout)):
         return None
     # A ReplicaSet creates the new pod while the old one is still stopping.
     latest = created + _MAX_GAP_SECONDS + (grace_period(pod) if kind.has_anonymous_pods else 0)
     return calendar.timestamp(created - _MAX_GAP_SECONDS), calendar.timestamp(latest)
 
 
-def _is_rolled_out(pod: Pod, item: Rollable, evidence: Evidence) -> bool:
-    """Return whether the pod is part of a rollout that has not completed, and of no scale-up."""
-    period = Period.of(item, evidence.cluster)
+def _is_created_by_rollout(pod: Pod, workload: Rollable, evidence: Evidence) -> bool:
+    """Return whether the pod was created by an unfinished rollout, and not by a scale-up."""
+    period = Period.of(workload, evidence.cluster)
     if period is None or period.revision is None or is_of_revision(pod, period.revision):
         return False
-    growth = ScalingHistory(item, evidence.snapshot).growth()
-    gap = seconds_between(growth.at, pod.metadata.creation_timestamp) if growth else math.inf
-    return abs(gap) > _MAX_GAP_SECONDS
+    growth = ScalingHistory(workload, evidence.snapshot).growth()
+    seconds_since_scale_up = (
+        seconds_between(growth.at, pod.metadata.creation_timestamp) if growth else math.inf
+    )
+    return abs(seconds_since_scale_up) > _MAX_GAP_SECONDS
 
 
 def workloads_of(pods: Iterable[Pod], evidence: Evidence) -> str:

@@ -1,7 +1,12 @@
-"""The recent changes of what admits a namespace's pods: quotas, LimitRanges and Pod Security."""
+"""Finds recent changes of a namespace's quotas, LimitRanges and level of Pod Security.
+
+Such a change may be why a workload that used to run now gets no pods. Each is returned as a
+`Suspect`, which has the object as it was before, so that kschedx can test whether the pods would
+run without the change. Kubernetes keeps no earlier versions of these objects, so they are
+reconstructed from traces, such as the last applied manifest.
+"""
 
 from collections.abc import Iterator
-from itertools import islice
 
 from kschedx.base.record import Record, replace
 from kschedx.diagnosis.explain.history.change import ChangeCode, RecentChange, Suspect, in_one_unit
@@ -21,13 +26,15 @@ from kschedx.model.snapshot.admission.pod_security import ENFORCE
 
 
 class LimitChanges(Record):
-    """Finds those changes for one workload, in one period."""
+    """Finds the changes of the limits that apply to one workload."""
 
     workload: Workload
     cluster: ClusterView
     period: Period
+    """The time since the workload last worked. Earlier changes are ignored."""
 
     def suspects(self) -> Iterator[Suspect]:
+        """Yield the ResourceQuotas and LimitRanges that were created or changed in the period."""
         snapshot = self.cluster.snapshot
         namespace = self.workload.namespace
         quotas = snapshot.in_namespace(ResourceQuota, namespace).values()
@@ -35,71 +42,89 @@ class LimitChanges(Record):
         for item in sorted((*quotas, *ranges), key=ObjectName.of):
             created = item.metadata.creation_timestamp
             if self.period.includes(created):
-                change = self._change(ChangeCode.CREATED, item, "was created")
+                change = self._undated_change(ChangeCode.CREATED, item, "was created")
                 yield Suspect(change.dated(created, self.cluster.calendar), added=(item,))
             elif isinstance(item, ResourceQuota):
-                yield from self._lower_quota(item)
+                yield from self._quota_suspects(item)
             elif isinstance(item, LimitRange):
-                yield from self._other_limits(item)
+                yield from self._limit_range_suspects(item)
 
-    def _change(self, code: ChangeCode, item: Object, what: str) -> RecentChange:
+    def _undated_change(self, code: ChangeCode, item: Object, what: str) -> RecentChange:
         who = object_name(item, self.workload.namespace)
         return RecentChange(code, ObjectName.of(item), who, what)
 
-    def _changed(self, item: Object, what: str) -> RecentChange:
-        change = self._change(ChangeCode.LIMIT_CHANGED, item, what)
-        last = last_change_of(item, self.cluster.snapshot)
-        if last.write is None or not last.is_time_certain:
+    def _limit_change(self, item: Object, what: str) -> RecentChange:
+        """Return the change of an object's limits, with its time and manager if they are known."""
+        change = self._undated_change(ChangeCode.LIMIT_CHANGED, item, what)
+        last_change = last_change_of(item, self.cluster.snapshot)
+        if last_change.write is None or not last_change.is_time_certain:
             return change
-        dated = change.dated(last.write.time, self.cluster.calendar)
-        return replace(dated, manager=last.write.manager)
+        dated = change.dated(last_change.write.time, self.cluster.calendar)
+        return replace(dated, manager=last_change.write.manager)
 
-    def _lower_quota(self, quota: ResourceQuota) -> Iterator[Suspect]:
-        """Yield the change, unless it has let the workload have a pod: it may have been a raise."""
+    def _quota_suspects(self, quota: ResourceQuota) -> Iterator[Suspect]:
+        """Yield the last change of a quota, if there is a sign that it lowered an amount."""
         hard = quota.spec.hard
         used = quota.status.used
         snapshot = self.cluster.snapshot
-        last = last_change_of(quota, snapshot)
-        if last.write is None or not self.period.includes(last.write.time):
+        last_change = last_change_of(quota, snapshot)
+        write = last_change.write
+        if write is None or not self.period.includes(write.time):
             return
-        created = (p.metadata.creation_timestamp or "" for p in pods_of(snapshot, self.workload))
-        if any(time > last.write.time for time in created):
+        # If the workload has got a pod since, the change may well have raised the quota.
+        pods = pods_of(snapshot, self.workload)
+        if any((pod.metadata.creation_timestamp or "") > write.time for pod in pods):
             return
-        higher = {
-            name: a for name, a in last.hard.items() if to_nano(a) > to_nano(hard.get(name, a))
+
+        # There are two signs: the last applied manifest has a higher amount, or more is used than
+        # the quota now allows.
+        higher_in_manifest = {
+            name: amount
+            for name, amount in last_change.hard.items()
+            if to_nano(amount) > to_nano(hard.get(name, amount))
         }
         overdrawn = [
             name for name in sorted(hard) if to_nano(used.get(name, 0)) > to_nano(hard[name])
         ]
-        if higher:
-            # Other writes may lie between the manifest and this one.
-            name = min(higher)
-            amounts = hard | higher
-            applied, now = in_one_unit(counted_resource(name), higher[name], hard[name])
+        if higher_in_manifest:
+            # Other writes may lie in between, so the text does not say "lowered from".
+            name = min(higher_in_manifest)
+            earlier_hard = hard | higher_in_manifest
+            applied, now = in_one_unit(counted_resource(name), higher_in_manifest[name], hard[name])
             what = f"had its {name} set to {now}, below the {applied} of its last applied manifest"
         elif overdrawn:
             what = f"had its {overdrawn[0]} lowered below what is in use"
-            amounts = {name: amount for name, amount in hard.items() if name not in overdrawn}
+            # The earlier amounts are unknown, so the earlier quota does not limit these resources.
+            earlier_hard = {name: amount for name, amount in hard.items() if name not in overdrawn}
         else:
             return
-        as_it_was = replace(quota, spec=replace(quota.spec, hard=amounts))
-        yield Suspect(self._changed(quota, what), earlier=(as_it_was,))
+        as_it_was = replace(quota, spec=replace(quota.spec, hard=earlier_hard))
+        yield Suspect(self._limit_change(quota, what), earlier=(as_it_was,))
 
-    def _other_limits(self, item: LimitRange) -> Iterator[Suspect]:
-        """Yield the change, with the defaults that a pod from before it has."""
-        write = last_change_of(item, self.cluster.snapshot).write
+    def _limit_range_suspects(self, limit_range: LimitRange) -> Iterator[Suspect]:
+        """Yield the last change of a LimitRange, if the workload has a Ready pod from before it.
+
+        The resources of that pod's first container stand in for the earlier defaults.
+        """
+        write = last_change_of(limit_range, self.cluster.snapshot).write
         if write is None or not self.period.includes(write.time):
             return
-        pods = pods_of(self.cluster.snapshot, self.workload)
-        older = (p for p in pods if p.ready and (p.metadata.creation_timestamp or "") < write.time)
-        for pod in islice(older, 1):
-            resources = pod.spec.containers[0].resources
-            defaults = LimitRangeItem("Container", {}, {}, resources.limits, resources.requests)
-            as_it_was = replace(item, spec=LimitRangeSpec((defaults,)))
-            yield Suspect(self._changed(item, "was changed"), earlier=(as_it_was,))
+        for pod in pods_of(self.cluster.snapshot, self.workload):
+            if pod.ready and (pod.metadata.creation_timestamp or "") < write.time:
+                resources = pod.spec.containers[0].resources
+                defaults = LimitRangeItem(
+                    "Container", default=resources.limits, default_request=resources.requests
+                )
+                as_it_was = replace(limit_range, spec=LimitRangeSpec((defaults,)))
+                yield Suspect(self._limit_change(limit_range, "was changed"), earlier=(as_it_was,))
+                return
 
     def stricter_security(self) -> Iterator[Suspect]:
-        """Yield the namespace's level of Pod Security. Call this if it refuses what has worked."""
+        """Yield the change with which the namespace began to enforce its level of Pod Security.
+
+        Call this only if Pod Security refuses a template that used to work. That proves a change,
+        even if nothing records its time.
+        """
         namespace = self.cluster.snapshot.get(Namespace, self.workload.namespace)
         if namespace is None or ENFORCE not in namespace.labels:
             return
@@ -110,4 +135,4 @@ class LimitChanges(Record):
             labels = {key: value for key, value in namespace.labels.items() if key != ENFORCE}
             as_it_was = replace(namespace, metadata=replace(namespace.metadata, labels=labels))
             what = f"began to enforce the Pod Security level {namespace.labels[ENFORCE]}"
-            yield Suspect(self._changed(namespace, what), earlier=(as_it_was,))
+            yield Suspect(self._limit_change(namespace, what), earlier=(as_it_was,))

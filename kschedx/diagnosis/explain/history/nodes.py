@@ -1,7 +1,11 @@
-"""The recent changes of nodes: they were cordoned, tainted or relabelled, or have failed.
+"""Finds recent changes of nodes: they were cordoned, tainted or relabelled, or have failed.
 
-A managed field only has the time of its manager's last write, even of a field that is gone again.
-So a label, or a taint without timeAdded, counts only if a pod shows that the node was different.
+Such a change may be why a pod no longer fits. Each is returned as a `Suspect`, which has the nodes
+as they were before, so that kschedx can test whether the pod would fit without the change.
+
+Nodes rarely record when they changed, because managedFields only have the time of each manager's
+last write of any field. So a label, or a taint without timeAdded, counts only with a *witness*: a
+pod on the node that could not have been scheduled there in the node's present state.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -26,8 +30,13 @@ from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.causes.claims import VolumeInOtherZone, VolumeOutOfReach
 
 _JOINING_SECONDS: Final = 600
-"""A node whose state is from this time after its creation has never been different."""
-_UNSCHEDULABLE: Final = "spec.unschedulable"
+"""A node that became unhealthy within this time of its creation has never really worked."""
+_MAX_NODES_ALWAYS_NAMED: Final = 2
+_CORDON_FIELD: Final = "spec.unschedulable"
+_STAGES_OF_NODE_STATE: Final = frozenset(
+    {FunnelStage.LABELS, FunnelStage.TAINTS, FunnelStage.STATE, FunnelStage.VOLUMES}
+)
+"""The kinds of rejection that a change of the node itself can cause, unlike a lack of room."""
 
 
 class _NodeChange(NamedTuple):
@@ -35,109 +44,129 @@ class _NodeChange(NamedTuple):
 
     code: ChangeCode
     words: tuple[str, str]
-    """The predicate for one node and for several."""
+    """The change in words, for one node and for several: ("was cordoned", "were cordoned")."""
     earlier: Node
+    """The node as it was before the change."""
     write: ManagerWrite | None = None
-    """The time and the manager, if they are certain."""
+    """When and by which field manager the change was made; None if that is not certain."""
 
 
 class NodeChanges(Record, dict=True):
-    """Finds the changes of the nodes that reject one pod, in one period."""
+    """Finds the changes of the nodes that reject one pod."""
 
     evidence: Evidence
     period: Period
+    """The time since the pod's workload last worked. Earlier changes are ignored."""
 
     def suspects(self) -> Iterator[Suspect]:
-        """Yield one suspect for all nodes that were changed alike."""
-        alike: dict[tuple[str, str], list[_NodeChange]] = {}
+        """Yield the changes. Nodes that were changed in the same way share one suspect."""
+        changes_by_words: dict[tuple[str, str], list[_NodeChange]] = {}
         for view in self._rejecting_nodes():
             for change in self._changes_of(view):
-                alike.setdefault(change.words, []).append(change)
-        return map(self._suspect, alike.values())
+                changes_by_words.setdefault(change.words, []).append(change)
+        return map(self._merge_into_suspect, changes_by_words.values())
 
     def _rejecting_nodes(self) -> Iterator[NodeView]:
         """Yield the nodes that reject the pod for their labels, their taints or their state."""
         nodes = self.evidence.cluster.nodes
         for group in self.evidence.attempt.grouped.alike:
             stages = set(map(stage_of, group.example.causes))
-            if stages & {
-                FunnelStage.LABELS,
-                FunnelStage.TAINTS,
-                FunnelStage.STATE,
-                FunnelStage.VOLUMES,
-            }:
+            if stages & _STAGES_OF_NODE_STATE:
+                # `group.causes` is keyed by the names of the group's nodes.
                 yield from (nodes[name] for name in group.causes)
 
     def _changes_of(self, view: NodeView) -> Iterator[_NodeChange]:
-        yield from self._failure(view.node)
-        labels = list(self._labels(view))
+        yield from self._failures(view.node)
+        label_changes = list(self._label_changes(view))
         causes = self.evidence.causes.by_node.get(view.name, ())
-        # It does not matter who has closed a node that could never reach the pod's volume.
-        if labels or not any(isinstance(c, VolumeOutOfReach | VolumeInOtherZone) for c in causes):
-            yield from self._cordon(view)
-            yield from self._taints(view)
-        yield from labels
+        misses_volume = any(
+            isinstance(cause, VolumeOutOfReach | VolumeInOtherZone) for cause in causes
+        )
+        # A cordon or a taint does not matter on a node that could never reach the pod's volume.
+        if label_changes or not misses_volume:
+            yield from self._cordon_changes(view)
+            yield from self._taint_changes(view)
+        yield from label_changes
 
-    def _suspect(self, changes: Sequence[_NodeChange]) -> Suspect:
+    def _merge_into_suspect(self, changes: Sequence[_NodeChange]) -> Suspect:
+        """Return one suspect for the same change on several nodes."""
         first = changes[0]
         cluster = self.evidence.cluster
-        names = tuple(sorted(each.earlier.name for each in changes))
-        who = self.evidence.nodes_in_words(names) if names[2:] else noun_and_names("node", names)
-        item = ObjectName(Node.kind_name, "", names[0])
-        change = RecentChange(first.code, item, who, inflect(len(names), *first.words))
-        writes = [each.write for each in changes if each.write]
-        ages = {change.dated(each.time, cluster.calendar).age for each in writes}
-        if len(writes) == len(changes) and len(ages) == 1:
-            change = change.dated(max(each.time for each in writes), cluster.calendar)
-            manager, *others = {each.manager for each in writes}
-            change = replace(change, manager="" if others else manager)
-        # The pods that a dead node holds have their replacements already.
-        pods = (view for name in names for view in cluster.nodes[name].pods)
-        held = [view.pod for view in pods if view.terminating and first.code is ChangeCode.FAILED]
-        earlier = tuple(each.earlier for each in changes)
-        return Suspect(replace(change, nodes=names), tuple(held), earlier)
+        names = tuple(sorted(node_change.earlier.name for node_change in changes))
+        if len(names) > _MAX_NODES_ALWAYS_NAMED:
+            who = self.evidence.nodes_in_words(names)  # such as "5 nodes of pool data"
+        else:
+            who = noun_and_names("node", names)
+        first_node = ObjectName(Node.kind_name, "", names[0])
+        change = RecentChange(first.code, first_node, who, inflect(len(names), *first.words))
 
-    def _failure(self, node: Node) -> Iterator[_NodeChange]:
-        keys = {taint.key for taint in node.spec.taints}
-        trouble = next((each for key, each in TROUBLES.items() if key in keys), None)
-        conditions = node.status.conditions if trouble else ()
-        for condition in (c for c in conditions if trouble and c.type == trouble.condition):
+        # Give a time only if it is known for every node, and all ages read the same.
+        writes = [node_change.write for node_change in changes if node_change.write]
+        ages = {change.dated(write.time, cluster.calendar).age for write in writes}
+        if len(writes) == len(changes) and len(ages) == 1:
+            change = change.dated(max(write.time for write in writes), cluster.calendar)
+            managers = {write.manager for write in writes}
+            change = replace(change, manager=managers.pop() if len(managers) == 1 else "")
+
+        # The terminating pods of a failed node have their replacements already. So they have to be
+        # removed when the failure is undone.
+        stuck_pods: list[Pod] = []
+        if first.code is ChangeCode.FAILED:
+            for name in names:
+                stuck_pods.extend(view.pod for view in cluster.nodes[name].pods if view.terminating)
+        earlier = tuple(node_change.earlier for node_change in changes)
+        return Suspect(replace(change, nodes=names), added=tuple(stuck_pods), earlier=earlier)
+
+    def _failures(self, node: Node) -> Iterator[_NodeChange]:
+        """Yield the change if the node became unhealthy in the period, for example unreachable."""
+        taint_keys = {taint.key for taint in node.spec.taints}
+        trouble = next((TROUBLES[key] for key in TROUBLES if key in taint_keys), None)
+        if trouble is None:
+            return
+        for condition in node.status.conditions:
+            if condition.type != trouble.condition:
+                continue
             time = condition.last_transition_time
             has_worked = seconds_between(node.metadata.creation_timestamp, time) > _JOINING_SECONDS
-            if trouble and time and has_worked and self.period.includes(time):
-                taints = tuple(each for each in node.spec.taints if each.key not in TROUBLES)
+            if time and has_worked and self.period.includes(time):
+                taints = tuple(taint for taint in node.spec.taints if taint.key not in TROUBLES)
                 spec = replace(node.spec, taints=taints)
                 status = replace(node.status, conditions=())
-                words = (f"became {trouble.words}",) * 2
                 earlier = replace(node, spec=spec, status=status)
+                words = _for_any_number(f"became {trouble.words}")
                 yield _NodeChange(ChangeCode.FAILED, words, earlier, ManagerWrite("", time))
 
-    def _cordon(self, view: NodeView) -> Iterator[_NodeChange]:
+    def _cordon_changes(self, view: NodeView) -> Iterator[_NodeChange]:
+        """Yield the change if the node was cordoned in the period."""
         node = view.node
         if not node.spec.unschedulable:
             return
-        write = _write_of(node, _UNSCHEDULABLE)
-        certain = _if_alone(write) or _write_of(node, added_taint(UNSCHEDULABLE.key))
-        if self._is_recent(certain, self._untolerating(view, UNSCHEDULABLE)):
-            # The owner of the field has cordoned the node, whenever that was.
-            certain = certain and replace(certain, manager=write.manager if write else "")
-            earlier = node.with_cordon(unschedulable=False)
-            yield _NodeChange(ChangeCode.CORDONED, _was("cordoned"), earlier, certain)
+        # The time comes from the write of the field, or else from the taint that follows a cordon.
+        field_write = _write_of(node, _CORDON_FIELD)
+        timed_write = _if_only_field(field_write) or _write_of(node, added_taint(UNSCHEDULABLE.key))
+        if not self._is_recent(timed_write, self._taint_witnesses(view, UNSCHEDULABLE)):
+            return
+        if timed_write is not None:
+            # Wherever the time comes from, it was the field's manager that cordoned the node.
+            timed_write = replace(timed_write, manager=field_write.manager if field_write else "")
+        earlier = node.with_cordon(unschedulable=False)
+        yield _NodeChange(ChangeCode.CORDONED, _was_and_were("cordoned"), earlier, timed_write)
 
-    def _taints(self, view: NodeView) -> Iterator[_NodeChange]:
+    def _taint_changes(self, view: NodeView) -> Iterator[_NodeChange]:
+        """Yield a change for each taint that repels the pod and was added in the period."""
         node = view.node
         for taint in untolerated_taints(node.spec.taints, self.evidence.pod.spec.tolerations):
             if taint.key in UNHEALTHY or is_startup_taint(taint.key):
-                continue
-            certain = _write_of(node, added_taint(taint.key))
-            if self._is_recent(certain, self._untolerating(view, taint)):
-                words = (f"got the taint {taint}",) * 2
-                yield _NodeChange(ChangeCode.TAINTED, words, node.without_taint(taint), certain)
+                continue  # such a taint only reflects the node's state
+            write = _write_of(node, added_taint(taint.key))
+            if self._is_recent(write, self._taint_witnesses(view, taint)):
+                words = _for_any_number(f"got the taint {taint}")
+                yield _NodeChange(ChangeCode.TAINTED, words, node.without_taint(taint), write)
 
     @staticmethod
-    def _untolerating(view: NodeView, taint: Taint) -> Iterator[Pod]:
-        """Yield the pods that got the node before it had the taint."""
-        pods = (each.pod for each in view.pods if _was_scheduled(each.pod))
+    def _taint_witnesses(view: NodeView, taint: Taint) -> Iterator[Pod]:
+        """Yield the node's pods that do not tolerate the taint, and so must have come before it."""
+        pods = (other.pod for other in view.pods if _was_scheduled(other.pod))
         return (pod for pod in pods if untolerated_taints([taint], pod.spec.tolerations))
 
     @cached_property
@@ -145,43 +174,54 @@ class NodeChanges(Record, dict=True):
         """The labels that the pod or its volumes select."""
         return list(dict.fromkeys(_selected_labels(self.evidence.pod, self.evidence.snapshot)))
 
-    def _labels(self, view: NodeView) -> Iterator[_NodeChange]:
+    def _label_changes(self, view: NodeView) -> Iterator[_NodeChange]:
+        """Yield a change for each label that the pod wants, and that the node used to have."""
         node = view.node
         wanted = self._wanted_labels
         for key, value in wanted:
             if (key, view.labels.get(key)) in wanted:
+                continue  # the node has this value, or another one that the pod accepts
+            if not self.period.is_witnessed_by(self._label_witnesses(view, key, value)):
                 continue
-            if self.period.is_witnessed_by(self._selecting(view, key, value)):
-                words = (f"lost the label {key}={value}",) * 2
-                if key in view.labels:
-                    words = _was(f"relabelled from {key}={value} to {key}={view.labels[key]}")
-                earlier = node.with_label(key, value)
-                yield _NodeChange(ChangeCode.RELABELLED, words, earlier)
+            if key in view.labels:
+                words = _was_and_were(f"relabelled from {key}={value} to {key}={view.labels[key]}")
+            else:
+                words = _for_any_number(f"lost the label {key}={value}")
+            yield _NodeChange(ChangeCode.RELABELLED, words, node.with_label(key, value))
 
-    def _selecting(self, view: NodeView, key: str, value: str) -> Iterator[Pod]:
-        """Yield the pods that got the node because it had this label."""
-        for pod in (each.pod for each in view.pods if _was_scheduled(each.pod)):
-            values = [v for k, v in _selected_labels(pod, self.evidence.snapshot) if k == key]
-            if set(values) == {value}:
-                yield pod
+    def _label_witnesses(self, view: NodeView, key: str, value: str) -> Iterator[Pod]:
+        """Yield the node's pods that select only this value, so that the node must have had it."""
+        for other in view.pods:
+            if not _was_scheduled(other.pod):
+                continue
+            labels = _selected_labels(other.pod, self.evidence.snapshot)
+            selected_values = {label_value for label_key, label_value in labels if label_key == key}
+            if selected_values == {value}:
+                yield other.pod
 
-    def _is_recent(self, certain: ManagerWrite | None, before: Iterable[Pod]) -> bool:
-        """Return whether a change is in the period. The pods `before` got the node without it."""
-        if certain is not None:
-            return self.period.includes(certain.time)
-        return self.period.is_witnessed_by(before)
+    def _is_recent(self, write: ManagerWrite | None, witnesses: Iterable[Pod]) -> bool:
+        """Return whether a change is recent, going by its `write`, or else by its `witnesses`."""
+        if write is not None:
+            return self.period.includes(write.time)
+        return self.period.is_witnessed_by(witnesses)
 
 
-def _was(state: str) -> tuple[str, str]:
+def _was_and_were(state: str) -> tuple[str, str]:
     return f"was {state}", f"were {state}"
 
 
+def _for_any_number(words: str) -> tuple[str, str]:
+    """Return a value for `_NodeChange.words` that is the same for one node and for several."""
+    return words, words
+
+
 def _write_of(node: Node, path: str) -> ManagerWrite | None:
+    """Return the write of a node's field since the node joined the cluster; None if none shows."""
     return next((write for write in later_writes_of(node) if path in write.fields), None)
 
 
-def _if_alone(write: ManagerWrite | None) -> ManagerWrite | None:
-    """Return the write if its manager owns one field, so that its time is that field's."""
+def _if_only_field(write: ManagerWrite | None) -> ManagerWrite | None:
+    """Return the write if its manager owns just one field, so that its time is that field's."""
     return write if write is not None and len(write.fields) == 1 else None
 
 
@@ -193,8 +233,12 @@ def _was_scheduled(pod: Pod) -> bool:
 def _selected_labels(pod: Pod, snapshot: Snapshot) -> Iterator[tuple[str, str]]:
     """Yield each key and value that the pod's selector, affinity or volumes ask of its node."""
     yield from pod.spec.node_selector.items()
-    affinities = (volume.spec.node_affinity for _, volume in bound_volumes(pod, snapshot))
-    for selector in (pod.spec.required_nodes, *(each and each.required for each in affinities)):
-        for term in selector.node_selector_terms if selector else ():
-            rules = (rule for rule in term.match_expressions if rule.operator == "In")
-            yield from ((rule.key, value) for rule in rules for value in rule.values)
+    selectors = [pod.spec.required_nodes]
+    for _, volume in bound_volumes(pod, snapshot):
+        if volume.spec.node_affinity:
+            selectors.append(volume.spec.node_affinity.required)
+    for selector in filter(None, selectors):
+        for term in selector.node_selector_terms:
+            for rule in term.match_expressions:
+                if rule.operator == "In":
+                    yield from ((rule.key, value) for value in rule.values)

@@ -1,7 +1,12 @@
-"""The change of a pod template in words, such as "removed its toleration for dedicated=data"."""
+"""Describes the change of a pod template, such as "removed its toleration for dedicated=data".
+
+A new revision often changes many fields, and the answer to "what changed?" names only one.
+`blocking_change` picks the field that most likely keeps the pod from running, and
+`describe_changes` puts it into words.
+"""
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from functools import cache
 from typing import Final
 
@@ -17,46 +22,61 @@ from kschedx.model.api.pod_fields import POD_FIELDS, RuleKind, paths_of_rules
 from kschedx.model.cluster.revisions import HIDDEN, TemplateFieldChange
 from kschedx.model.cluster.template_differences import PlacementRule, placement_rules
 
-_AMOUNT: Final = lazy_compile(r"resources\.(request|limit)s\.(.+)")
-_OF_ITEM: Final = lazy_compile(r"(container|initContainer|volume)s\[(.*?)\]\.(.+)")
-_SINGLE_VALUES: Final = (RuleKind.RUNTIME_CLASS, RuleKind.SCHEDULER, RuleKind.PRIORITY_CLASS)
+_AMOUNT_PATH: Final = lazy_compile(r"resources\.(request|limit)s\.(.+)")
+"""Matches the path of a request or a limit, such as "resources.requests.cpu"."""
+_LIST_ITEM_PATH: Final = lazy_compile(r"(container|initContainer|volume)s\[(.*?)\]\.(.+)")
+"""Matches a path within a container or a volume, such as "containers[web].image"."""
+_SINGLE_FIELD_RULES: Final = (RuleKind.RUNTIME_CLASS, RuleKind.SCHEDULER, RuleKind.PRIORITY_CLASS)
+"""The placement rules that are a single field, and so are worded like any other field."""
 
 
 def blocking_change(
     changes: Sequence[TemplateFieldChange], old: PodTemplate, new: PodTemplate, evidence: Evidence
 ) -> TemplateFieldChange:
     """Return the change that is likeliest to keep the pod from a node, or from being admitted."""
-    if evidence.subject is not None:
-        refusals = " ".join(each.message for each in evidence.subject.state.not_created)
+    if evidence.subject is not None:  # the evidence is about a workload whose pods are refused
+        refusals = " ".join(cause.message for cause in evidence.subject.state.not_created)
+        return max(changes, key=lambda change: _rank_by_refusals(change, refusals))
 
-        def is_named(change: TemplateFieldChange) -> tuple[bool, ...]:
-            """Rank a change by its field in the refusal, or else the object around that field."""
-            *_, parent, field = "", *map(str, change.steps)
-            return field in refusals, is_of_request(change), bool(parent) and parent in refusals
-
-        return max(changes, key=is_named)
-    changed = {change.steps[0] for change in changes}
-    fields = {field.name: field for field in POD_FIELDS if field.name in changed}
-    short = evidence.shortage.resource if evidence.shortage else None
+    changed_names = {change.steps[0] for change in changes}
+    changed_fields = {field.name: field for field in POD_FIELDS if field.name in changed_names}
+    short_resource = evidence.shortage.resource if evidence.shortage else None
 
     @cache
-    def fits_without(name: str) -> bool:
-        if len(fields) == 1 or (field := fields.get(name)) is None:
+    def fits_if_reverted(name: str) -> bool:
+        """Return whether the pod may get a node with the old value of this field of its spec."""
+        field = changed_fields.get(name)
+        if field is None or len(changed_fields) == 1:  # a single field is not worth a replay
             return False
         spec = replace(new.spec, **{field.attribute: field.value_in(old.spec)})
         repair = with_template(new, replace(new, spec=spec), evidence)
+        # `replay` returns None unless the pod would stay Pending.
         return repair is not None and repair.replay(evidence) is None
 
-    def blame(change: TemplateFieldChange) -> tuple[bool, ...]:
-        is_short = change.path.endswith(f"s.{short}")
-        is_enough = fits_without(change.steps[0])
-        return is_enough, can_cause(change, evidence), is_short, is_of_request(change)
+    def rank(change: TemplateFieldChange) -> tuple[bool, ...]:
+        # Such a path ends in "requests.cpu" or "limits.cpu", for example.
+        is_of_short_resource = change.path.endswith(f"s.{short_resource}")
+        is_sole_cause = fits_if_reverted(change.steps[0])
+        return (
+            is_sole_cause,
+            can_cause(change, evidence),
+            is_of_short_resource,
+            is_of_request(change),
+        )
 
-    return max(changes, key=blame)
+    return max(changes, key=rank)
+
+
+def _rank_by_refusals(change: TemplateFieldChange, refusals: str) -> tuple[bool, ...]:
+    """Rank a change by whether the API server's messages name its field, or that field's parent."""
+    steps = [str(step) for step in change.steps]
+    field = steps[-1]
+    parent = steps[-2] if len(steps) > 1 else ""
+    return field in refusals, is_of_request(change), bool(parent) and parent in refusals
 
 
 def is_of_request(change: TemplateFieldChange) -> bool:
-    """Return whether a request has changed. That matters more than a limit."""
+    """Return whether the changed field is a resource request, which matters more than a limit."""
     return ".requests." in change.path
 
 
@@ -66,70 +86,82 @@ def describe_changes(
     old: PodTemplate,
     new: PodTemplate,
 ) -> str:
-    """Return the main change in words, and say if there are others."""
-    words = _in_words(main, old, new)
-    has_others = any(_in_words(change, old, new) != words for change in changes)
+    """Return the `main` change in words, and say so if `changes` has others too."""
+    words = _describe_change(main, old, new)
+    has_others = any(_describe_change(change, old, new) != words for change in changes)
     return f"{words}, among other changes" if has_others else words
 
 
-def _in_words(change: TemplateFieldChange, old: PodTemplate, new: PodTemplate) -> str:
+def _describe_change(change: TemplateFieldChange, old: PodTemplate, new: PodTemplate) -> str:
+    """Return a phrase for one change, such as "set the cpu limit of container web to 2"."""
     for kind in RuleKind:
-        is_rule = kind not in _SINGLE_VALUES and re.search(paths_of_rules(kind), change.path)
-        if is_rule and (words := _changed_rules(kind, old, new)):
+        is_rule = kind not in _SINGLE_FIELD_RULES and re.search(paths_of_rules(kind), change.path)
+        if is_rule and (words := _describe_rule_changes(kind, old, new)):
             return words
-    path = change.path
-    whose = ""
+    return _describe_field_change(change)
+
+
+def _describe_field_change(change: TemplateFieldChange) -> str:
+    """Return a phrase that names the changed field and, if possible, its values."""
+    field = change.path
+    of_owner = ""  # such as " of container web"
     before = change.before
     after = change.after
-    if item := _OF_ITEM.fullmatch(path):
-        path = item[3]
-        whose = f" of {item[1].replace('initC', 'init c')} {item[2]}"
-    if amount := _AMOUNT.fullmatch(path):
-        path = f"the {amount[2]} {amount[1]}"
-        before, after = (
-            in_one_unit(amount[2], before, after) if before and after else (before, after)
-        )
-    elif path.startswith("labels."):
-        path = f"the pod label {path.removeprefix('labels.')}"
-    elif "[" in path:
-        return f"changed the {re.split(r'[.[]', path)[0]}{whose}"
+    if item_match := _LIST_ITEM_PATH.fullmatch(field):
+        item_kind, item_name, field = item_match.groups()
+        of_owner = f" of {item_kind.replace('initC', 'init c')} {item_name}"
+    if amount_match := _AMOUNT_PATH.fullmatch(field):
+        request_or_limit, resource = amount_match.groups()
+        field = f"the {resource} {request_or_limit}"
+        if before and after:
+            before, after = in_one_unit(resource, before, after)
+    elif field.startswith("labels."):
+        field = f"the pod label {field.removeprefix('labels.')}"
+    elif "[" in field:
+        # For a change within a list, name only the first step of the path, such as "ports".
+        first_step = re.split(r"[.[]", field)[0]
+        return f"changed the {first_step}{of_owner}"
+
     if not after:
-        return f"removed {path}{whose}"
-    if HIDDEN in (before, after):
-        return f"changed {path}{whose}"
+        return f"removed {field}{of_owner}"
+    if HIDDEN in (before, after):  # the value may be a secret
+        return f"changed {field}{of_owner}"
     if before:
-        return f"changed {path}{whose} from {before} to {after}"
-    return f"set {path}{whose} to {after}"
+        return f"changed {field}{of_owner} from {before} to {after}"
+    return f"set {field}{of_owner} to {after}"
 
 
-def _changed_rules(kind: RuleKind, old: PodTemplate, new: PodTemplate) -> str:
-    """Return what became of the rules of one kind; empty if they mean the same."""
-    before, after = (
-        [rule for rule in placement_rules(Pod(spec=each.spec)) if rule.kind is kind]
-        for each in (old, new)
-    )
-    lost = list(dict.fromkeys(_subjects(before, but=after)))
-    gained = list(dict.fromkeys(_subjects(after, but=before)))
+def _describe_rule_changes(kind: RuleKind, old: PodTemplate, new: PodTemplate) -> str:
+    """Return what became of the placement rules of one kind; empty if they mean the same."""
+    old_rules = _rules_of_kind(kind, old)
+    new_rules = _rules_of_kind(kind, new)
+    lost = list(dict.fromkeys(_rule_subject(rule) for rule in old_rules if rule not in new_rules))
+    gained = list(dict.fromkeys(_rule_subject(rule) for rule in new_rules if rule not in old_rules))
+    # The value of a kind is a template, such as "toleration for {}". Some have no placeholder.
     if lost and gained:
         name = kind.value.format(join_few_names(lost))
-        is_named = "{}" in kind.value and lost != gained
-        return (
-            f"changed its {name} to {join_few_names(gained)}" if is_named else f"changed its {name}"
-        )
+        if "{}" in kind.value and lost != gained:
+            return f"changed its {name} to {join_few_names(gained)}"
+        return f"changed its {name}"
     if gained:
         name = kind.value.format(join_few_names(gained))
-        return f"added {'an' if kind is RuleKind.ANTI_AFFINITY else 'a'} {name}"
-    return f"removed its {kind.value.format(join_few_names(lost))}" if lost else ""
+        article = "an" if kind is RuleKind.ANTI_AFFINITY else "a"
+        return f"added {article} {name}"
+    if lost:
+        return f"removed its {kind.value.format(join_few_names(lost))}"
+    return ""
 
 
-def _subjects(rules: Sequence[PlacementRule], but: Sequence[PlacementRule]) -> Iterator[str]:
-    """Yield the label, taint, port or claim of each rule."""
-    for rule in (each for each in rules if each not in but):
-        match rule.kind, rule.value:
-            case (RuleKind.NODE_SELECTOR, str(value)) | (
-                RuleKind.TOLERATION,
-                (_, str(value), _),
-            ) if value:
-                yield f"{rule.key}={value}"
-            case _:
-                yield rule.key or "all taints"
+def _rules_of_kind(kind: RuleKind, template: PodTemplate) -> list[PlacementRule]:
+    return [rule for rule in placement_rules(Pod(spec=template.spec)) if rule.kind is kind]
+
+
+def _rule_subject(rule: PlacementRule) -> str:
+    """Return the label, taint, port or claim that a rule is about, such as "dedicated=data"."""
+    match rule.kind, rule.value:
+        case (RuleKind.NODE_SELECTOR, str(value)) if value:
+            return f"{rule.key}={value}"
+        case (RuleKind.TOLERATION, (_, str(value), _)) if value:
+            return f"{rule.key}={value}"
+        case _:
+            return rule.key or "all taints"  # a toleration without a key matches every taint

@@ -1,4 +1,9 @@
-"""Takes recent changes back, and tests whether a pod would then be admitted or get a node."""
+"""Undoes recent changes in a copy of the cluster, and tests whether a pod would then run.
+
+A `Suspect` is a recent change that may be to blame, such as a cordon, with the objects as they were
+before. A trial *passes* if the problem is gone without certain suspects: `FitTrial` for a Pending
+pod, and `AdmissionTrial` for pods that the API server refuses.
+"""
 
 from collections.abc import Iterable, Iterator, Sequence
 
@@ -11,6 +16,7 @@ from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod, PodSpec, PodTemplate
 from kschedx.model.api.policy import LimitRange, ResourceQuota
 from kschedx.model.api.release import Release
+from kschedx.model.api.workloads.revision import Revision
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
 from kschedx.model.cluster.ownership import pods_in_namespace, pods_of
@@ -25,63 +31,82 @@ from kschedx.replay.simulate.placing import count_placed
 
 
 class PastTrial(Record, dict=True):
-    """The test for one workload's waiting or refused pod."""
+    """Base class of the tests of whether a workload's problem would exist without some changes."""
 
     evidence: Evidence
     workload: Workload
 
     def passes(self, suspects: Sequence[Suspect]) -> bool:
-        """Return whether all would be well without these changes."""
+        """Return whether the problem would be gone if these changes were undone."""
         raise NotImplementedError
 
     def may_suffice(self, suspect: Suspect) -> bool:
-        """Return False if a sum shows that one change is not enough, which saves its replay."""
+        """Return False if a cheap estimate shows that undoing this one change is not enough."""
         return True
 
-    def has_raised_request(self, own: Suspect) -> bool:
+    def has_raised_request(self, own_change: Suspect) -> bool:
         """Return whether a change of the workload's own template has made its pods larger."""
         cluster = self.evidence.cluster
         admission = Admission(cluster.snapshot, Release())
         now = cluster.view(next_pod_of(self.workload, admission)).requests
-        before = cluster.view(next_pod_of(self.workload, admission, self.template([own]))).requests
+        before = cluster.view(
+            next_pod_of(self.workload, admission, self.template([own_change]))
+        ).requests
         return any(amount > before.get(resource, 0) for resource, amount in now.items())
 
     def without(self, suspects: Sequence[Suspect]) -> ClusterView:
         """Return the cluster as it would be without these changes."""
         cluster = self.evidence.cluster
-        gone = dict[type[Object], set[str]]()
-        for item in (item for suspect in suspects for item in suspect.added):
-            gone.setdefault(type(item), set()).add(key_of(item))
-        earlier: dict[tuple[type[Object], str], Object] = {}
-        for item in (item for suspect in suspects for item in suspect.earlier):
-            place = type(item), key_of(item)
-            if isinstance(item, Node) and isinstance(other := earlier.get(place), Node):
-                item = _without_both(item, other, cluster.nodes[item.name].node)
-            earlier[place] = item
-        cluster = cluster.with_objects(earlier.values()) if earlier else cluster
-        for kind, keys in gone.items():
+        added_keys: dict[type[Object], set[str]] = {}
+        earlier_objects: dict[tuple[type[Object], str], Object] = {}
+        for suspect in suspects:
+            for item in suspect.added:
+                added_keys.setdefault(type(item), set()).add(key_of(item))
+            for item in suspect.earlier:
+                identity = type(item), key_of(item)
+                other_version = earlier_objects.get(identity)
+                if isinstance(item, Node) and isinstance(other_version, Node):
+                    # Two suspects have changed this node, for example a cordon and a taint.
+                    current = cluster.nodes[item.name].node
+                    earlier_objects[identity] = _undo_both_changes(item, other_version, current)
+                else:
+                    earlier_objects[identity] = item
+        if earlier_objects:
+            cluster = cluster.with_objects(earlier_objects.values())
+        for kind, keys in added_keys.items():
             cluster = cluster.without_objects(kind, keys)
         return cluster
 
     def template(self, suspects: Sequence[Suspect]) -> PodTemplate:
         """Return the workload's pod template without these changes."""
-        revisions = (each.revision for each in suspects if each.is_own and each.revision)
-        return next(map(template_of_revision, revisions), self.workload.template)
+        revision = _own_earlier_revision(suspects)
+        return template_of_revision(revision) if revision else self.workload.template
 
 
-def _without_both(one: Node, other: Node, now: Node) -> Node:
-    """Return a node without two changes, from its versions without each."""
-    labels = {key: value for key, value in one.labels.items() if now.labels.get(key) != value}
+def _own_earlier_revision(suspects: Sequence[Suspect]) -> Revision | None:
+    """Return the workload's earlier revision, if a change of its own template is a suspect."""
+    for suspect in suspects:
+        if suspect.is_own and suspect.revision:
+            return suspect.revision
+    return None
+
+
+def _undo_both_changes(first: Node, second: Node, current: Node) -> Node:
+    """Return a node with two changes undone. `first` and `second` each have one of them undone."""
+    restored_labels = {
+        key: value for key, value in first.labels.items() if current.labels.get(key) != value
+    }
     spec = replace(
-        now.spec,
-        taints=tuple(taint for taint in one.spec.taints if taint in other.spec.taints),
-        unschedulable=one.spec.unschedulable and other.spec.unschedulable,
+        current.spec,
+        taints=tuple(taint for taint in first.spec.taints if taint in second.spec.taints),
+        unschedulable=first.spec.unschedulable and second.spec.unschedulable,
     )
-    return replace(other, metadata=replace(now.metadata, labels=other.labels | labels), spec=spec)
+    metadata = replace(current.metadata, labels=second.labels | restored_labels)
+    return replace(second, metadata=metadata, spec=spec)
 
 
 class FitTrial(PastTrial):
-    """The test whether a Pending pod would get a node."""
+    """Tests whether a Pending pod would get a node."""
 
     scheduler: Scheduler
 
@@ -91,74 +116,88 @@ class FitTrial(PastTrial):
     def nodes(self, suspects: Sequence[Suspect]) -> Sequence[str]:
         """Return the nodes that the pod would fit without these changes."""
         cluster = self.without(suspects)
-        view = cluster.view(self._pod(suspects, cluster))
+        view = cluster.view(self._earlier_pod(suspects, cluster))
         return self.scheduler.attempt(view, cluster, dry_runs=False).feasible
 
     def places_all(self, suspects: Sequence[Suspect]) -> bool:
-        """Return whether all waiting pods of the workload would get nodes."""
+        """Return whether all Pending pods of the workload would get nodes without these changes."""
         cluster = self.without(suspects)
         keys = (pod.key for pod in pods_of(cluster.snapshot, self.workload))
         waiting = list(filter(None, map(cluster.waiting.get, keys)))
         return count_placed(waiting, cluster, self.scheduler) == len(waiting)
 
-    def _pod(self, suspects: Sequence[Suspect], cluster: ClusterView) -> Pod:
-        """Return the pod with the fields that its earlier template and limits would give it."""
+    def _earlier_pod(self, suspects: Sequence[Suspect], earlier_cluster: ClusterView) -> Pod:
+        """Return the pod as the earlier template and LimitRanges would have made it."""
         pod = self.evidence.pod
-        now = self.evidence.snapshot
+        current_snapshot = self.evidence.snapshot
+        earlier_snapshot = earlier_cluster.snapshot
         template = self.template(suspects)
-        has_same_limits = cluster.snapshot.all(LimitRange) is now.all(LimitRange)
+        has_same_limits = earlier_snapshot.all(LimitRange) is current_snapshot.all(LimitRange)
         if has_same_limits and template is self.workload.template:
             return pod
-        new = next_pod_of(self.workload, Admission(now, Release())).spec
-        old = next_pod_of(self.workload, Admission(cluster.snapshot, Release()), template).spec
-        fields = (
-            name for name in PodSpec.__struct_fields__ if getattr(old, name) != getattr(new, name)
-        )
-        return pod.with_spec(**{name: getattr(old, name) for name in fields})
+        # Change only the fields that differ, so that the pod keeps the rest, such as its claims.
+        new = next_pod_of(self.workload, Admission(current_snapshot, Release())).spec
+        old = next_pod_of(self.workload, Admission(earlier_snapshot, Release()), template).spec
+        changed_fields = {
+            name: getattr(old, name)
+            for name in PodSpec.__struct_fields__
+            if getattr(old, name) != getattr(new, name)
+        }
+        return pod.with_spec(**changed_fields)
 
     @cached_property
     def _lacks_only_room(self) -> bool:
-        """Whether only the pods on a node itself can be in the pod's way there."""
-        causes = (c for group in self.evidence.attempt.grouped.alike for c in group.example.causes)
+        """Whether no rule about other pods, such as an anti-affinity, rejects the pod anywhere.
+
+        A pod can then be in the way only on its own node.
+        """
+        groups = self.evidence.attempt.grouped.alike
+        causes = (cause for group in groups for cause in group.example.causes)
         return all(stage_of(cause) is not FunnelStage.NEIGHBOURS for cause in causes)
 
     def may_suffice(self, suspect: Suspect) -> bool:
         if not (self._lacks_only_room and suspect.pods) or suspect.is_of_nodes:
             return True
-        nodes = self.evidence.cluster.nodes
+        # At best, undoing the change removes its pods. Check whether that frees enough on one node.
         keys = {pod.key for pod in suspect.pods}
-        hosts = (
-            nodes[name] for name in {pod.spec.node_name for pod in suspect.pods} & self._usable
-        )
-        freed = (node.without(pod for pod in node.pods if pod.key in keys) for node in hosts)
-        return any(node.has_room_for(self.evidence.attempt.pod) for node in freed)
+        node_names = {pod.spec.node_name for pod in suspect.pods} & self._usable_nodes
+        for name in node_names:
+            node = self.evidence.cluster.nodes[name]
+            freed_node = node.without(pod for pod in node.pods if pod.key in keys)
+            if freed_node.has_room_for(self.evidence.attempt.pod):
+                return True
+        return False
 
     @cached_property
-    def _usable(self) -> frozenset[str]:
+    def _usable_nodes(self) -> frozenset[str]:
         return frozenset(self.evidence.funnel.remaining_nodes)
 
     def pods_in_the_way(self, reopened: Iterable[str]) -> Iterator[Pod]:
-        """Yield the pods that may keep the pod from its nodes, or from the `reopened` ones."""
+        """Yield the pods that may keep the Pending pod from a node.
+
+        `reopened` are nodes that the pod cannot use now, but could if a change of them were undone.
+        """
         nodes = self.evidence.cluster.nodes
-        names = sorted(self._usable.union(reopened)) if self._lacks_only_room else nodes
+        names = sorted(self._usable_nodes.union(reopened)) if self._lacks_only_room else nodes
         return (view.pod for name in names for view in nodes[name].pods)
 
 
 class AdmissionTrial(PastTrial):
-    """The test whether the API server would accept a workload's next pod."""
+    """Tests whether the API server would accept a workload's next pod."""
 
     def passes(self, suspects: Sequence[Suspect]) -> bool:
         return not any(self.refusals(suspects))
 
     def refusals(self, suspects: Sequence[Suspect]) -> Iterator[CreationRefusal]:
-        """Yield what would refuse the pod without these changes."""
+        """Yield the reasons for which the pod would still be refused without these changes."""
         cluster = self.without(suspects)
         namespace = self.workload.namespace
         snapshot = cluster.snapshot
-        admission = Admission(cluster.snapshot, Release())
+        admission = Admission(snapshot, Release())
         pod = next_pod_of(self.workload, admission, self.template(suspects))
-        source = next((each.revision for each in suspects if each.is_own and each.revision), None)
-        yield from creation_refusals(pod, admission, source or self.workload)
-        others = (cluster.view(p) for p in pods_in_namespace(snapshot, namespace) if not p.terminal)
+        template_source = _own_earlier_revision(suspects) or self.workload
+        yield from creation_refusals(pod, admission, template_source)
+        namespace_pods = pods_in_namespace(snapshot, namespace)
+        counted_pods = (cluster.view(other) for other in namespace_pods if not other.terminal)
         quotas = snapshot.in_namespace(ResourceQuota, namespace).values()
-        yield from quota_refusals(cluster.view(pod), quotas, others)
+        yield from quota_refusals(cluster.view(pod), quotas, counted_pods)

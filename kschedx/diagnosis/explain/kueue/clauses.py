@@ -1,4 +1,9 @@
-"""The clauses that several answers about Kueue share."""
+"""The pieces of text that several answers to "why does Kueue not admit my job?" share.
+
+Most functions return a clause that the caller builds into a sentence, such as "it needs 8 GPUs of
+flavor a100, and only 2 are free". Their facts come from the *replay*, in which kschedx computes
+what Kueue would decide.
+"""
 
 from typing import Final
 
@@ -11,9 +16,10 @@ from kschedx.replay.kueue import results
 from kschedx.replay.kueue.results import AboveMaximum, KueueGap
 
 KUEUE: Final = "Kueue 0.19"
-"""The release whose rules are replayed."""
-_MAX_QUOTE: Final = 240
-_GAPS: Final = {
+"""The release of Kueue whose rules are replayed."""
+_MAX_QUOTE_LENGTH: Final = 240
+"""The number of characters above which a quoted message is shortened."""
+_GAP_CLAUSES: Final = {
     KueueGap.TOPOLOGY: "flavor {} uses topology-aware scheduling",
     KueueGap.TOPOLOGY_REQUEST: "pod set {} asks for topology-aware scheduling",
     KueueGap.REPORTED_INACTIVE: "Kueue reports the ClusterQueue as inactive, with the reason {}",
@@ -29,16 +35,18 @@ _GAPS: Final = {
     KueueGap.UNREAD_HOLDERS: "not all Workloads of ClusterQueue {} were read",
     KueueGap.ADMISSION_CHECK: "workloads must pass the admission check {}",
 }
-_INACTIVE: Final = {
+"""The clause for each thing that the replay cannot check. {} stands for the affected object."""
+_INACTIVITY_PHRASES: Final = {
     "Stopped": "is stopped",
     "FlavorNotFound": "names flavor {}, which does not exist",
     "AdmissionCheckNotFound": "names admission check {}, which does not exist",
     "AdmissionCheckInactive": "names admission check {}, which is not active",
 }
+"""The words for each reason why a ClusterQueue is inactive."""
 
 
 def workloads_read(snapshot: Snapshot) -> bool:
-    """Return whether the snapshot shows Kueue, and would have its Workloads."""
+    """Return whether the snapshot has objects of Kueue, and Kueue's Workloads were read."""
     kinds = KueueWorkload, ClusterQueue, LocalQueue
     return any(snapshot.objects.get(kind) for kind in kinds) and snapshot.read(KueueWorkload)
 
@@ -46,51 +54,63 @@ def workloads_read(snapshot: Snapshot) -> bool:
 def quote(message: str) -> str:
     """Put a message of the cluster in quotes, shortened if it is long."""
     text = without_credentials(message).replace('"', "'").strip()
-    return quoted(text, _MAX_QUOTE)
+    return quoted(text, _MAX_QUOTE_LENGTH)
 
 
 def inactivity(inactive: results.Inactivity) -> str:
     """Return why a ClusterQueue is inactive, as words that follow its name."""
-    return _INACTIVE[inactive.reason].format(join_few_names(inactive.names))
+    return _INACTIVITY_PHRASES[inactive.reason].format(join_few_names(inactive.names))
 
 
 def gap(part: results.UncheckedPart, evidence: AdmissionEvidence | None = None) -> str:
-    """Return a clause on something that was not checked."""
+    """Return a clause on something that the replay could not check.
+
+    With `evidence`, the clause can name the job or the LocalQueue that is affected.
+    """
     subject = part.subject
     if part.gap is KueueGap.BLOCK_ADMISSION:
         subject = evidence.name(subject) if evidence and subject else "each admitted workload"
-    elif subject == "LocalQueue" and evidence:
+    elif subject == "LocalQueue" and evidence:  # the subject is a kind that was not read
         return (
             f"LocalQueue {evidence.workload.spec.queue_name} is unknown, "
             "as the cluster's were not read"
         )
-    return _GAPS[part.gap].format(subject)
+    return _GAP_CLAUSES[part.gap].format(subject)
 
 
 def in_flavors(evidence: AdmissionEvidence) -> str:
-    """Return words such as " in flavor a100, which adds the nodeSelector pool=a100"."""
+    """Return words such as " in flavor a100, which adds the nodeSelector pool=a100".
+
+    The result is empty if it is not known which flavors the Workload gets.
+    """
     flavors = evidence.flavors
+    if not flavors:
+        return ""
+    noun = inflect(len(flavors), "flavor", "flavors")
+    text = f" in {noun} {join_few_names([flavor.name for flavor in flavors])}"
     labels = [
         f"{key}={value}" for flavor in flavors for key, value in flavor.spec.node_labels.items()
     ]
-    noun = inflect(len(flavors), "flavor", "flavors")
-    add = inflect(len(flavors), "adds", "add")
-    adds = f", which {add} the nodeSelector {join_few_names(labels)}" if labels else ""
-    return (
-        f" in {noun} {join_few_names([flavor.name for flavor in flavors])}{adds}" if flavors else ""
-    )
+    if labels:
+        verb = inflect(len(flavors), "adds", "add")
+        text += f", which {verb} the nodeSelector {join_few_names(labels)}"
+    return text
 
 
 def lacks(evidence: AdmissionEvidence) -> str:
-    """Return a clause such as "it needs 8 GPUs of flavor a100, and 2 are free"."""
+    """Return a clause such as "it needs 8 GPUs of flavor a100, and only 2 are free".
+
+    The Workload must lack quota. The clause is about its scarcest resource.
+    """
     shortfall = evidence.shortfalls[0]
     unit = evidence.unit(shortfall)
-    needs = (
-        f"it needs {unit.amount(shortfall.earlier + shortfall.request, needed=True)} "
-        f"of flavor {shortfall.flavor}"
-    )
+    # `earlier` is what the Workload's earlier pod sets take of the same quota.
+    amount = unit.amount(shortfall.earlier + shortfall.request, needed=True)
+    needs = f"it needs {amount} of flavor {shortfall.flavor}"
     if isinstance(shortfall, AboveMaximum):
         return f"{needs}, and the most is {unit.number(shortfall.maximum)}"
+    if not shortfall.free:
+        return f"{needs}, and all of that quota is in use"
     free = unit.number(shortfall.free)
-    only = f"only {free} {'is' if free == '1' else 'are'} free"
-    return f"{needs}, and {only if shortfall.free else 'all of that quota is in use'}"
+    verb = "is" if free == "1" else "are"
+    return f"{needs}, and only {free} {verb} free"

@@ -1,4 +1,11 @@
-"""The reasons why a workload waits for Kueue, and their table."""
+"""The answers to "why does Kueue not admit my job?", and the order in which they are tried.
+
+Each class recognizes one situation in the `AdmissionEvidence` about a job. Its `verdict` is what
+Kueue would decide now, as computed by kschedx, and `had_quota` there says whether the real Kueue
+has granted quota already. A class then words the answer: a `reason` for the headline, labelled
+`rows`, and an `outlook` on what happens if nobody acts. `ADMISSION_DIAGNOSES` is at the end of the
+file.
+"""
 
 from collections.abc import Iterable, Iterator
 from typing import ClassVar, Final, Self
@@ -7,7 +14,8 @@ from kschedx.base.words import inflect, join_few_names, noun_and_names
 from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, waiting_outlook
 from kschedx.diagnosis.explain.kueue import clauses, never_admitted
 from kschedx.diagnosis.explain.kueue.diagnosis import AdmissionDiagnosis
-from kschedx.diagnosis.explain.kueue.evidence import AdmissionEvidence, missing, no_node_reason
+from kschedx.diagnosis.explain.kueue.evidence import AdmissionEvidence, missing
+from kschedx.diagnosis.explain.kueue.node_fit import no_node_reason
 from kschedx.diagnosis.explain.kueue.rows import (
     check_rows,
     flavor_rows,
@@ -86,8 +94,8 @@ class AdmittedButSuspended(AdmissionDiagnosis):
         return "it still has Kueue's gate" if evidence.queued.is_gated else "it is still suspended"
 
     def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
-        act = "removes the gate" if evidence.queued.is_gated else "resumes a Job"
-        text = f"admitted{evidence.ago('Admitted')}, and Kueue normally {act} within seconds"
+        action = "removes the gate" if evidence.queued.is_gated else "resumes a Job"
+        text = f"admitted{evidence.ago('Admitted')}, and Kueue normally {action} within seconds"
         yield Row(Label.QUOTA, text)
 
 
@@ -107,8 +115,9 @@ class Admitted(AdmissionDiagnosis):
         if evidence.workload.finished:
             return "it has finished"
         if eviction := evidence.verdict.eviction:
+            verb = "is evicting" if eviction.recorded else "would evict"
             why = f"for {evidence.name(eviction.by)}" if eviction.by else f"({eviction.reason})"
-            return f"Kueue {'is evicting' if eviction.recorded else 'would evict'} it {why}"
+            return f"Kueue {verb} it {why}"
         return f"Kueue has admitted it to {evidence.queue_name}"
 
 
@@ -129,21 +138,24 @@ class AdmissionNotChecked(AdmissionDiagnosis):
             return cls("none of Kueue's Workloads was read")
         if part := evidence.decisive_gap:
             return cls(clauses.gap(part, evidence))
-        unknown = evidence.never_fitting or evidence.verdict.obstacle is QueueObstacle.NOT_READ
-        return cls("not all of Kueue's queues were read") if unknown else None
+        # A Workload that can never fit gets here only if never_admitted.py could not tell why.
+        if evidence.never_fitting or evidence.verdict.obstacle is QueueObstacle.NOT_READ:
+            return cls("not all of Kueue's queues were read")
+        return None
 
     def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
-        is_read = evidence.verdict.obstacle is not QueueObstacle.NOT_READ
-        if evidence.queued.workload and is_read and not evidence.never_fitting:
-            by_quota = diagnose_admission(evidence, _BY_QUOTA)
-            if not isinstance(by_quota, AdmissionNotChecked):
-                yield Row(Label.QUOTA, f"leaving that aside, {by_quota.reason(evidence)}")
+        """Yield what the quota alone would decide, if that can be computed."""
+        queues_were_read = evidence.verdict.obstacle is not QueueObstacle.NOT_READ
+        if evidence.queued.workload and queues_were_read and not evidence.never_fitting:
+            quota_diagnosis = diagnose_admission(evidence, _QUOTA_DIAGNOSES)
+            if not isinstance(quota_diagnosis, AdmissionNotChecked):
+                yield Row(Label.QUOTA, f"leaving that aside, {quota_diagnosis.reason(evidence)}")
 
     def outlook(self, evidence: AdmissionEvidence) -> Outlook | None:
+        if evidence.queued.workload:
+            return None
         queue = evidence.queued.metadata.labels.get(QUEUE_LABEL)
-        return (
-            None if evidence.queued.workload else waiting_outlook(f"LocalQueue {queue} admits it")
-        )
+        return waiting_outlook(f"LocalQueue {queue} admits it")
 
 
 class AdmissibleNow(AdmissionDiagnosis):
@@ -160,27 +172,27 @@ class AdmissibleNow(AdmissionDiagnosis):
         return None if evidence.waits else cls()
 
     def reason(self, evidence: AdmissionEvidence) -> str:
-        fit = evidence.fit
-        but = f", but {fit.reason}" if fit and fit.is_blocked else ""
-        return f"it would get quota now{but}"
+        node_fit = evidence.fit
+        if node_fit and node_fit.is_blocked:
+            return f"it would get quota now, but {node_fit.reason}"
+        return "it would get quota now"
 
     def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
         verdict = evidence.verdict
         wanted = evidence.queued.pod_count
         count = sum(quota.count for quota in verdict.pod_sets)
-        part = f"{count} of its {wanted} pods" if count < wanted else "it"
-        room = f"{evidence.queue_name} has room for {part}{clauses.in_flavors(evidence)}"
-        yield Row(Label.QUOTA, room, is_replayed=True)
+        # With partial admission, Kueue admits fewer pods than the job asks for.
+        admitted_pods = f"{count} of its {wanted} pods" if count < wanted else "it"
+        text = f"{evidence.queue_name} has room for {admitted_pods}{clauses.in_flavors(evidence)}"
+        yield Row(Label.QUOTA, text, is_replayed=True)
         if verdict.checks:
             checks = noun_and_names("admission check", verdict.checks)
             yield Row(Label.UNSURE, f"it must then pass {checks}, which is not simulated")
 
     def outlook(self, evidence: AdmissionEvidence) -> Outlook | None:
-        return (
-            waiting_outlook("Kueue acts, which normally takes seconds")
-            if evidence.is_real
-            else None
-        )
+        if not evidence.is_real:
+            return None
+        return waiting_outlook("Kueue acts, which normally takes seconds")
 
 
 class VictimsNotLeaving(AdmissionDiagnosis):
@@ -195,8 +207,10 @@ class VictimsNotLeaving(AdmissionDiagnosis):
     def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
         victims = evidence.verdict.victims
         evictions = (evidence.kueue.replay.workloads[workload.key].eviction for workload in victims)
-        recorded = victims and all(eviction and eviction.recorded for eviction in evictions)
-        return cls(tuple(workload.key for workload in victims)) if recorded else None
+        # A recorded eviction is in the victim's status. Any other is only predicted.
+        if victims and all(eviction and eviction.recorded for eviction in evictions):
+            return cls(tuple(workload.key for workload in victims))
+        return None
 
     def reason(self, evidence: AdmissionEvidence) -> str:
         are = inflect(len(self.victims), "is", "are")
@@ -207,11 +221,14 @@ class VictimsNotLeaving(AdmissionDiagnosis):
         victim = evidence.about(self.victims[0])
         name = evidence.name(self.victims[0])
         yield Row(Label.USED_BY, f"{name}, which Kueue evicted{victim.ago('Evicted')}")
-        for pod in victim.queued.pods[:1]:
-            held = f", with the finalizer {join_few_names(pod.metadata.finalizers)}"
-            state = "is still Terminating" if pod.terminating else "has not been deleted"
-            text = f"its pod {pod.name} {state}{held if pod.metadata.finalizers else ''}"
-            yield Row(Label.WHY, text)
+        if not victim.queued.pods:
+            return
+        pod = victim.queued.pods[0]
+        state = "is still Terminating" if pod.terminating else "has not been deleted"
+        text = f"its pod {pod.name} {state}"
+        if pod.metadata.finalizers:
+            text += f", with the finalizer {join_few_names(pod.metadata.finalizers)}"
+        yield Row(Label.WHY, text)
 
     def outlook(self, evidence: AdmissionEvidence) -> Outlook | None:
         return waiting_outlook(f"the pods of {evidence.names(self.victims)} are gone")
@@ -236,8 +253,10 @@ class EvictsOthers(AdmissionDiagnosis):
         return f"Kueue would first evict {evidence.names(self.victims)}"
 
     def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
-        yield from quota_rows(evidence) if evidence.shortfalls else ()
+        if evidence.shortfalls:
+            yield from quota_rows(evidence)
         yield Row(Label.PREEMPTION, "an evicted workload loses its pods, and goes back in line")
+        # `admitted_later` costs further replays, for which an overview of all jobs has no time.
         if not (evidence.kueue.quick or evidence.admitted_later):
             yield Row(Label.THEN, "another workload takes the freed quota first", is_replayed=True)
 
@@ -257,14 +276,20 @@ class BehindTheHead(AdmissionDiagnosis):
     @classmethod
     def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
         verdict = evidence.verdict
-        now = evidence.current_attempt
-        fits = now is not None and now.obstacle in (None, QueueObstacle.PREEMPTING)
-        behind = verdict.behind and (fits or verdict.obstacle is not QueueObstacle.TWIN)
-        return cls(verdict.behind) if behind else None
+        attempt = evidence.current_attempt
+        would_fit = attempt is not None and attempt.obstacle in (None, QueueObstacle.PREEMPTING)
+        if not verdict.behind:
+            return None
+        # Kueue skips a Workload if an equal one did not fit. If this one would not fit either, the
+        # lack of quota is the better answer.
+        if verdict.obstacle is QueueObstacle.TWIN and not would_fit:
+            return None
+        return cls(verdict.behind)
 
     def reason(self, evidence: AdmissionEvidence) -> str:
-        fits = "would fit, but " if evidence.current_attempt and evidence.stuck is None else ""
-        return f"it {fits}waits behind {evidence.name(self.head)}"
+        if evidence.current_attempt and evidence.stuck is None:
+            return f"it would fit, but waits behind {evidence.name(self.head)}"
+        return f"it waits behind {evidence.name(self.head)}"
 
     def shared_reason(self, evidence: AdmissionEvidence) -> str:
         return f"it waits behind {evidence.kueue.index.by_key[self.head].owner}"
@@ -278,9 +303,12 @@ class BehindTheHead(AdmissionDiagnosis):
         elif evidence.queue.spec.queueing_strategy == "StrictFIFO":
             text = f"{evidence.queue_name} is StrictFIFO, so Kueue tries nothing behind its head"
             yield Row(Label.STRATEGY, text)
+        # Explain the head too, unless it in turn waits behind this Workload.
         if head.verdict.behind != evidence.workload.key:
-            cause = diagnose_admission(head)
-            why = clauses.lacks(head) if isinstance(cause, QuotaUsed) else cause.reason(head)
+            diagnosis = diagnose_admission(head)
+            why = (
+                clauses.lacks(head) if isinstance(diagnosis, QuotaUsed) else diagnosis.reason(head)
+            )
             yield Row(Label.WHY, f"{name} is not admitted: {why}")
         yield from place_rows(evidence)
         if evidence.shortfalls:
@@ -309,8 +337,8 @@ class QuotaUsed(AdmissionDiagnosis):
 
     def reason(self, evidence: AdmissionEvidence) -> str:
         unit = Unit(self.resource)
-        too_little = f"too {'few' if unit.is_gpu else 'little'} free {unit.noun}"
-        return f"{evidence.queue_name} has {too_little} in flavor {self.flavor}"
+        quantity = "few" if unit.is_gpu else "little"
+        return f"{evidence.queue_name} has too {quantity} free {unit.noun} in flavor {self.flavor}"
 
     def shared_reason(self, evidence: AdmissionEvidence) -> str:
         return f"it waits for {Unit(self.resource).noun} in {evidence.queue_name}"
@@ -318,8 +346,11 @@ class QuotaUsed(AdmissionDiagnosis):
     def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
         yield from quota_rows(evidence)
         yield from flavor_rows(evidence, self.flavor)
-        in_use = (each for each in evidence.shortfalls if isinstance(each, QuotaInUse))
-        outranks_holders = any(sum(evidence.held_by_lower(each)) for each in in_use)
+        # Users ask about preemption only if workloads of lower priority hold some of the quota.
+        in_use = (
+            shortfall for shortfall in evidence.shortfalls if isinstance(shortfall, QuotaInUse)
+        )
+        outranks_holders = any(sum(evidence.held_by_lower(shortfall)) for shortfall in in_use)
         text = f"cannot help: {self.why_no_preemption(evidence)}"
         yield Row(Label.PREEMPTION, text, is_detail=not outranks_holders)
         yield from place_rows(evidence)
@@ -343,39 +374,62 @@ class PreemptionNotAllowed(QuotaUsed):
 
     @classmethod
     def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
-        short = [
+        shortfalls = [
             shortfall for shortfall in evidence.shortfalls if isinstance(shortfall, QuotaInUse)
         ]
-        if not short:
+        if not shortfalls:
             return None
-        policy = evidence.queue.spec.preemption
-        setting = ""
-        lower = [(shortage, *evidence.held_by_lower(shortage)) for shortage in short]
-        if not all(here + borrowed >= shortfall.missing for shortfall, here, borrowed in lower):
+        setting = _forbidding_setting(shortfalls, evidence)
+        if not setting:
             return None
-        if policy.within_cluster_queue == NEVER and all(h >= o.missing for o, h, _ in lower):
-            setting = "withinClusterQueue"
-        elif policy.borrow_within_cohort.policy == NEVER and any(map(evidence.must_borrow, short)):
-            setting = "borrowWithinCohort"
-        elif policy.reclaim_within_cohort == NEVER and any(borrowed for _, _, borrowed in lower):
-            setting = "reclaimWithinCohort"
-        first = short[0]
-        return cls(first.flavor, first.resource, first.missing, setting) if setting else None
+        scarcest = shortfalls[0]
+        return cls(scarcest.flavor, scarcest.resource, scarcest.missing, setting)
 
     def reason(self, evidence: AdmissionEvidence) -> str:
-        holds = "workloads of lower priority hold the quota"
-        return f"{holds}, and {evidence.queue_name} does not let it evict them"
+        return (
+            "workloads of lower priority hold the quota, "
+            f"and {evidence.queue_name} does not let it evict them"
+        )
 
     def shared_reason(self, evidence: AdmissionEvidence) -> str:
         return f"it may not evict workloads of lower priority in {evidence.queue_name}"
 
     def why_no_preemption(self, evidence: AdmissionEvidence) -> str:
-        borrows = "it would have to borrow, and " if self.setting == "borrowWithinCohort" else ""
-        priority = f"its priority of {evidence.workload.spec.priority}"
-        return f"{borrows}{self.setting} is Never, so {priority} evicts nobody"
+        priority = evidence.workload.spec.priority
+        text = f"{self.setting} is Never, so its priority of {priority} evicts nobody"
+        if self.setting == "borrowWithinCohort":
+            return f"it would have to borrow, and {text}"
+        return text
 
 
-_BY_QUOTA: Final = (
+def _forbidding_setting(shortfalls: list[QuotaInUse], evidence: AdmissionEvidence) -> str:
+    """Return the field of the queue's spec.preemption that keeps the Workload from its quota.
+
+    Return "" if no such field is Never, or if evicting all workloads of lower priority would not
+    free enough.
+    """
+    own_queue_suffices = True
+    others_borrow = False
+    for shortfall in shortfalls:
+        held_in_queue, borrowed_by_others = evidence.held_by_lower(shortfall)
+        if held_in_queue + borrowed_by_others < shortfall.missing:
+            return ""
+        if held_in_queue < shortfall.missing:
+            own_queue_suffices = False
+        if borrowed_by_others:
+            others_borrow = True
+
+    policy = evidence.queue.spec.preemption
+    if policy.within_cluster_queue == NEVER and own_queue_suffices:
+        return "withinClusterQueue"
+    if policy.borrow_within_cohort.policy == NEVER and any(map(evidence.must_borrow, shortfalls)):
+        return "borrowWithinCohort"
+    if policy.reclaim_within_cohort == NEVER and others_borrow:
+        return "reclaimWithinCohort"
+    return ""
+
+
+_QUOTA_DIAGNOSES: Final = (
     AdmissibleNow,
     VictimsNotLeaving,
     EvictsOthers,
@@ -383,6 +437,7 @@ _BY_QUOTA: Final = (
     PreemptionNotAllowed,
     QuotaUsed,
 )
+"""The diagnoses that depend only on who holds the quota, and on the order of the queue."""
 ADMISSION_DIAGNOSES: Final[tuple[type[AdmissionDiagnosis], ...]] = (
     never_admitted.NoWorkload,
     AdmissionCheckOpen,
@@ -397,7 +452,7 @@ ADMISSION_DIAGNOSES: Final[tuple[type[AdmissionDiagnosis], ...]] = (
     never_admitted.LargerThanQuota,
     never_admitted.NoSuitableFlavor,
     AdmissionNotChecked,
-    *_BY_QUOTA,
+    *_QUOTA_DIAGNOSES,
 )
 """All diagnoses. The first that applies wins."""
 
@@ -405,6 +460,8 @@ ADMISSION_DIAGNOSES: Final[tuple[type[AdmissionDiagnosis], ...]] = (
 def diagnose_admission(
     evidence: AdmissionEvidence, kinds: Iterable[type[AdmissionDiagnosis]] = ADMISSION_DIAGNOSES
 ) -> AdmissionDiagnosis:
-    """Return the first diagnosis that applies."""
-    found = (diagnosis for kind in kinds if (diagnosis := kind.recognize(evidence)) is not None)
-    return next(found, AdmissionNotChecked("a new try could end otherwise than Kueue's last one"))
+    """Return the first diagnosis of `kinds` that applies, or else `AdmissionNotChecked`."""
+    for kind in kinds:
+        if (diagnosis := kind.recognize(evidence)) is not None:
+            return diagnosis
+    return AdmissionNotChecked("a new try could end otherwise than Kueue's last one")

@@ -1,4 +1,10 @@
-"""The diagnoses for a volume that another pod or another node holds."""
+"""The diagnoses for a pod whose volume is in use by another pod or on another node.
+
+The typical case is a rolling update: the old pod keeps the volume until the new pod is Ready, and
+the new pod cannot start without the volume. Each diagnosis class recognizes one problem in the
+`Evidence` about a pod. It then words the answer: a headline (`state` and `reason`), labelled
+`rows`, and an `outlook` on what happens if nobody acts.
+"""
 
 import enum
 from collections.abc import Iterator, Sequence
@@ -24,10 +30,12 @@ from kschedx.replay.engine.causes.room import ClaimInUse, DiskInUse
 
 
 class Relation(enum.Enum):
-    """What the pods that hold a volume are to the pod that waits for it."""
+    """How the pods that use a volume are related to the pod that waits for the volume."""
 
     REPLICA = enum.auto()
+    """One of them has the same controller, such as the same ReplicaSet."""
     OLD_REVISION = enum.auto()
+    """One of them has the same workload but another controller, as during a rollout."""
     UNRELATED = enum.auto()
 
 
@@ -56,13 +64,14 @@ class VolumeElsewhere(ClaimDiagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
+        # A pod that has a node already has a `placement`, with the volumes that it waits for there.
         volumes = evidence.placement.volumes if evidence.placement is not None else ()
-        volume = volumes[0] if volumes else _on_all_winners(evidence)
+        volume = volumes[0] if volumes else _volume_blocking_best_nodes(evidence)
         return cls(volume.claim, volume.node, volume.pods, volume.driver) if volume else None
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
-        if (volume := _on_all_winners(evidence)) is not None:
+        if (volume := _volume_blocking_best_nodes(evidence)) is not None:
             yield make_remark(
                 "volume-in-use-on-another-node",
                 (
@@ -83,17 +92,19 @@ class VolumeElsewhere(ClaimDiagnosis):
         return f"is Pending on {node}" if self.unchecked_driver else f"cannot start on {node}"
 
     def reason(self, evidence: Evidence) -> str:
-        user = {
+        user_clause = {
             Relation.REPLICA: ", where another replica uses it",
             Relation.OLD_REVISION: ", where the old pod uses it",
         }.get(self.relation(evidence), "")
-        return f"its volume is attached to {self.node}{user}"
+        return f"its volume is attached to {self.node}{user_clause}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         relation = self.relation(evidence)
         is_leaving = self.leaving(evidence)
-        limit = "only one node can use at a time (Multi-Attach error)"
-        yield Row(Label.NEEDS, f"claim {self.name}, whose volume {limit}")
+        yield Row(
+            Label.NEEDS,
+            f"claim {self.name}, whose volume only one node can use at a time (Multi-Attach error)",
+        )
         if self.users:
             users = pod_names(self.users, evidence)
             yield Row(Label.USED_BY, f"terminating {users}" if is_leaving else users)
@@ -102,8 +113,10 @@ class VolumeElsewhere(ClaimDiagnosis):
         elif not evidence.pod.spec.node_name:
             yield from rejection_rows([self.node], evidence)
         if relation is Relation.OLD_REVISION and not is_leaving:
-            keeps = f"{evidence.own_workload} keeps the old pod until a new one is Ready"
-            yield Row(Label.STRATEGY, keeps)
+            yield Row(
+                Label.STRATEGY,
+                f"{evidence.own_workload} keeps the old pod until a new one is Ready",
+            )
         if not evidence.pod.spec.node_name:
             yield Row(Label.WHY, "the scheduler ignores where volumes are attached")
         if self.unchecked_driver:
@@ -121,12 +134,15 @@ class VolumeElsewhere(ClaimDiagnosis):
         return STAYS
 
     def pods(self, evidence: Evidence) -> list[Pod]:
+        """Return the pods in `users` that the snapshot has."""
         return [pod for key in self.users if (pod := evidence.snapshot.get(Pod, key)) is not None]
 
     def leaving(self, evidence: Evidence) -> bool:
+        """Return whether all pods that use the volume are terminating. True if there are none."""
         return all(pod.terminating for pod in self.pods(evidence))
 
     def node_is_down(self, evidence: Evidence) -> bool:
+        """Return whether the node that has the volume has stopped reporting its status."""
         node = evidence.cluster.nodes.get(self.node)
         return node is not None and node.node.readiness == "Unknown"
 
@@ -137,22 +153,26 @@ class VolumeElsewhere(ClaimDiagnosis):
             return Relation.UNRELATED
         if any(user.metadata.controller == pod.metadata.controller for user in users):
             return Relation.REPLICA
-        same = any(evidence.workload_of(user) == evidence.workload_of(pod) for user in users)
-        return Relation.OLD_REVISION if same else Relation.UNRELATED
+        if any(evidence.workload_of(user) == evidence.workload_of(pod) for user in users):
+            return Relation.OLD_REVISION
+        return Relation.UNRELATED
 
 
 def pod_names(keys: Sequence[str], evidence: Evidence) -> str:
-    """Return the pods in words, such as "pod db-0"."""
+    """Describe pods ("namespace/name") in words such as "pod db-0"; "another pod" without keys."""
     return noun_and_names("pod", [evidence.name(key) for key in keys]) if keys else "another pod"
 
 
-def _on_all_winners(evidence: Evidence) -> AttachedElsewhere | None:
-    """Return a volume that would cause a Multi-Attach error on every node that the pod may get."""
-    winners = evidence.attempt.winners
-    if not winners:
+def _volume_blocking_best_nodes(evidence: Evidence) -> AttachedElsewhere | None:
+    """Return a volume that would cause a Multi-Attach error on every node that the pod may get.
+
+    Return None if the scheduler finds no node, or if the pod could start on one of its best nodes.
+    """
+    best_nodes = evidence.attempt.winners
+    if not best_nodes:
         return None
-    blocked = unattachable_nodes(evidence.pod, winners, evidence.cluster)
-    return blocked[winners[0]] if len(blocked) == len(winners) else None
+    volume_by_node = unattachable_nodes(evidence.pod, best_nodes, evidence.cluster)
+    return volume_by_node[best_nodes[0]] if len(volume_by_node) == len(best_nodes) else None
 
 
 class VolumeInUse(Diagnosis):
@@ -174,12 +194,15 @@ class VolumeInUse(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        if (claim := first_cause(evidence, ClaimInUse)) is not None:
-            volume = f"claim {evidence.name(claim.claim)}"
-            return cls(volume, exclusive_claim=True, users=claim.pods)
-        disks = list(on_usable_nodes(evidence, DiskInUse).values())
-        users = tuple(sorted({cause.pod for cause in disks}))
-        return cls(disks[0].disk, exclusive_claim=False, users=users) if disks else None
+        if (claim_in_use := first_cause(evidence, ClaimInUse)) is not None:
+            volume = f"claim {evidence.name(claim_in_use.claim)}"
+            return cls(volume, exclusive_claim=True, users=claim_in_use.pods)
+        # Unlike a ReadWriteOncePod claim, a disk rules out only the nodes of the pods that use it.
+        disk_conflicts = list(on_usable_nodes(evidence, DiskInUse).values())
+        if not disk_conflicts:
+            return None
+        users = tuple(sorted({cause.pod for cause in disk_conflicts}))
+        return cls(disk_conflicts[0].disk, exclusive_claim=False, users=users)
 
     def reason(self, evidence: Evidence) -> str:
         return f"its {self.volume} is in use by {pod_names(self.users, evidence)}"
@@ -187,19 +210,27 @@ class VolumeInUse(Diagnosis):
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         if self.exclusive_claim:
             yield Row(Label.NEEDS, "sole use of the claim, which is ReadWriteOncePod")
-        if (deadlock := evidence.what_if.deadlock) is not None and not self.leaving(evidence):
-            stays = "the old pod stays until this one is Ready"
-            yield Row(Label.STRATEGY, f"with maxUnavailable {deadlock.max_unavailable}, {stays}")
+        deadlock = evidence.what_if.deadlock
+        if deadlock is not None and not self.leaving(evidence):
+            yield Row(
+                Label.STRATEGY,
+                f"with maxUnavailable {deadlock.max_unavailable}, "
+                "the old pod stays until this one is Ready",
+            )
         elif self.has_twin(evidence):
             yield Row(
                 Label.USED_BY, f"another replica: all pods of {evidence.own_workload} mount it"
             )
 
     def leaving(self, evidence: Evidence) -> bool:
+        """Return whether some pods use the volume, and all of them are terminating."""
         pods = pods_named(self.users, evidence)
         return bool(pods) and all(pod.terminating for pod in pods)
 
     def has_twin(self, evidence: Evidence) -> bool:
-        owner = evidence.pod.metadata.controller
-        twins = (pod for pod in pods_named(self.users, evidence) if not pod.terminating)
-        return owner is not None and any(pod.metadata.controller == owner for pod in twins)
+        """Return whether a pod with the same controller uses the volume, and is not terminating."""
+        controller = evidence.pod.metadata.controller
+        staying_users = (pod for pod in pods_named(self.users, evidence) if not pod.terminating)
+        return controller is not None and any(
+            pod.metadata.controller == controller for pod in staying_users
+        )

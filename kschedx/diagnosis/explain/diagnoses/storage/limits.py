@@ -1,4 +1,11 @@
-"""The diagnoses for nodes that lack the driver, the storage or a free attachment for a volume."""
+"""The diagnoses for nodes that cannot provide a pod's volume.
+
+A node may lack the volume's CSI driver or enough free storage, or it may have reached its limit of
+attached volumes. Each diagnosis class looks for one of these problems among the *causes*, the
+reasons for which each node rejects the pod when kschedx replays the scheduler. It then words the
+answer: a `reason` for the headline, labelled `rows`, and an `outlook` on what happens if nobody
+acts.
+"""
 
 from collections.abc import Iterable, Iterator
 from typing import Self
@@ -44,6 +51,8 @@ class CapacityNotPublished(ClaimDiagnosis):
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         causes = list(decisive_volume_problems(evidence, StorageExhausted).values())
+        # `capacities` counts the CSIStorageCapacity objects that apply to a node. With any such
+        # object, the storage is really too small, which `StorageFull` reports.
         if not causes or any(cause.capacities for cause in causes):
             return None
         is_everywhere = len(causes) >= len(evidence.causes.by_node)
@@ -53,10 +62,8 @@ class CapacityNotPublished(ClaimDiagnosis):
         return cls(causes[0].claim, storage_class.name, storage_class.provisioner)
 
     def reason(self, evidence: Evidence) -> str:
-        is_everywhere = len(decisive_volume_problems(evidence, StorageExhausted)) == len(
-            evidence.cluster.nodes
-        )
-        nodes = "any node" if is_everywhere else "its nodes"
+        cause_by_node = decisive_volume_problems(evidence, StorageExhausted)
+        nodes = "any node" if len(cause_by_node) == len(evidence.cluster.nodes) else "its nodes"
         return f"its storage driver {self.driver} publishes no CSIStorageCapacity for {nodes}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
@@ -88,18 +95,17 @@ class DriverNotOnNode(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        for cause in decisive_volume_problems(evidence, DriverNotInstalled).values():
-            return cls(cause.drivers)
-        return None
+        causes = list(decisive_volume_problems(evidence, DriverNotInstalled).values())
+        return cls(causes[0].drivers) if causes else None
 
     def reason(self, evidence: Evidence) -> str:
         return f"no node that could take it has the storage driver {join_few_names(self.drivers)}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        excluded = decisive_volume_problems(evidence, DriverNotInstalled)
-        nodes = named_or_counted([*excluded], evidence)
+        nodes_without_driver = decisive_volume_problems(evidence, DriverNotInstalled)
+        nodes = named_or_counted([*nodes_without_driver], evidence)
         yield Row(Label.FOUND, f"the driver has not registered on {nodes}")
-        yield from other_node_rows(evidence, excluded)
+        yield from other_node_rows(evidence, nodes_without_driver)
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
         return waiting_outlook("the driver has registered on such a node")
@@ -132,20 +138,21 @@ class StorageFull(Diagnosis):
         causes = on_usable_nodes(evidence, StorageExhausted)
         if not causes:
             return None
-        node, cause = max(
-            causes.items(), key=lambda item: (item[1].largest_bytes, item[1].capacities)
-        )
+        # Report the node with the most free storage.
+        node = max(causes, key=lambda name: (causes[name].largest_bytes, causes[name].capacities))
+        cause = causes[node]
         return cls(cause.claim, cause.storage_class, cause.size_bytes, cause.largest_bytes, node)
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
         for cause in dict.fromkeys(evidence.causes.all(StorageExhausted)):
-            code = "capacity-as-published"
-            message = (
-                f"the driver of StorageClass {cause.storage_class} reports this capacity; "
-                "the API does not show the disks themselves"
-            )
-            if not cause.capacities:
+            if cause.capacities:
+                code = "capacity-as-published"
+                message = (
+                    f"the driver of StorageClass {cause.storage_class} reports this capacity; "
+                    "the API does not show the disks themselves"
+                )
+            else:
                 code = "capacity-not-published"
                 message = (
                     f"the driver of StorageClass {cause.storage_class} enables storageCapacity but "
@@ -164,22 +171,30 @@ class StorageFull(Diagnosis):
             )
 
     def reason(self, evidence: Evidence) -> str:
-        nodes = (
-            f"no node{evidence.node_scope_text}" if len(evidence.left) == 1 else "no available node"
-        )
-        return f"{nodes} has enough free storage for its claim {evidence.name(self.claim)}"
+        no_node = _no_node_phrase(evidence)
+        return f"{no_node} has enough free storage for its claim {evidence.name(self.claim)}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         wanted, largest = format_amounts(STORAGE, self.wanted_bytes, self.largest_bytes)
         yield Row(Label.NEEDS, f"{wanted} of class {self.storage_class}")
-        free = (
-            f"at most {largest} for one volume, on {self.node}" if self.largest_bytes else "nothing"
-        )
+        if self.largest_bytes:
+            free = f"at most {largest} for one volume, on {self.node}"
+        else:
+            free = "nothing"
         yield Row(Label.FREE, f"{free}, as the driver reports")
 
 
+def _no_node_phrase(evidence: Evidence) -> str:
+    """Return the subject of a headline, such as "no node of pool data" or "no available node"."""
+    # `evidence.left` groups the nodes that the pod may use by why they reject it. If there are
+    # several groups, the storage problem need not apply to all: some nodes may be cordoned.
+    if len(evidence.left) == 1:
+        return f"no node{evidence.node_scope_text}"
+    return "no available node"
+
+
 def attachments_row(node: str, attached: int, limit: int) -> Row:
-    """Return how close one node is to its limit of attached volumes."""
+    """Return the row that compares the volumes attached to a node with the node's limit."""
     volumes = format_count(attached, "volume")
     return Row(Label.FOUND, f"{volumes} attached to {node}, whose limit is {limit}")
 
@@ -208,24 +223,38 @@ class VolumeLimit(Diagnosis):
         causes = on_usable_nodes(evidence, VolumeLimitReached)
         if not causes:
             return None
-        node, c = min(
-            causes.items(), key=lambda item: (item[1].adding > item[1].limit, item[1].short_by())
+
+        def distance_from_fitting(node: str) -> tuple[bool, int]:
+            cause = causes[node]
+            exceeds_limit_alone = cause.adding > cause.limit
+            return exceeds_limit_alone, cause.short_by()
+
+        closest_node = min(causes, key=distance_from_fitting)
+        closest = causes[closest_node]
+        return cls(
+            driver=closest.driver,
+            node=closest_node,
+            needed=closest.adding,
+            attached=closest.attached,
+            unused=closest.lingering,
+            limit=closest.limit,
         )
-        return cls(c.driver, node, c.adding, c.attached, c.lingering, c.limit)
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
-        """Yield a remark if a chosen node lacks the pod's CSI driver, and so a volume limit."""
+        """Yield a remark if the pod may get a node on which its CSI driver is not registered.
+
+        The scheduler knows no volume limit for such a node.
+        """
         snapshot = evidence.snapshot
-        winners = evidence.attempt.winners
-        registered = {
-            (driver.name, entry.name)
-            for entry in (snapshot.all(CSINode).values() if winners else ())
-            for driver in entry.spec.drivers
-        }
+        best_nodes = evidence.attempt.winners
+        registrations: set[tuple[str, str]] = set()  # pairs of a driver and a node
+        if best_nodes:
+            for csi_node in snapshot.all(CSINode).values():
+                registrations.update((entry.name, csi_node.name) for entry in csi_node.spec.drivers)
         sources = (volume.spec.csi for _, volume in bound_volumes(evidence.pod, snapshot))
         for driver in dict.fromkeys(csi.driver for csi in sources if csi is not None):
-            nodes = [name for name in winners if (driver, name) not in registered]
+            nodes = [name for name in best_nodes if (driver, name) not in registrations]
             if nodes and is_registered(driver, snapshot):
                 yield make_remark(
                     "driver-not-registered",
@@ -243,14 +272,9 @@ class VolumeLimit(Diagnosis):
                 f"it needs {format_count(self.needed, 'volume')} of {self.driver}, "
                 "more than a node can attach"
             )
-        nodes = (
-            f"no node{evidence.node_scope_text}" if len(evidence.left) == 1 else "no available node"
-        )
-        return (
-            f"{nodes} can attach "
-            f"{inflect(self.needed, 'another volume', f'{self.needed} more volumes')} "
-            f"within the limit of {self.driver}"
-        )
+        no_node = _no_node_phrase(evidence)
+        volumes = inflect(self.needed, "another volume", f"{self.needed} more volumes")
+        return f"{no_node} can attach {volumes} within the limit of {self.driver}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         if self.needed > self.limit:
@@ -258,15 +282,18 @@ class VolumeLimit(Diagnosis):
                 Label.FOUND, f"a limit of {format_count(self.limit, 'volume')} on {self.node}"
             )
             return
-        elsewhere = out_of_reach(evidence).values()
-        place = next((f" {VolumeLocation.of(cause, evidence.snapshot)}" for cause in elsewhere), "")
-        yield Row(Label.NEEDS, f"{format_count(self.needed, 'attached volume')}{place}")
+        needs = format_count(self.needed, "attached volume")
+        # If a volume confines the pod to some nodes, say where, such as "in zone z1".
+        if unreachable := list(out_of_reach(evidence).values()):
+            needs += f" {VolumeLocation.of(unreachable[0], evidence.snapshot)}"
+        yield Row(Label.NEEDS, needs)
         yield attachments_row(self.node, self.attached, self.limit)
         if self.unused:
             unused = format_count(self.unused, "attached volume")
             yield Row(Label.FOUND, f"{unused} that no pod there uses")
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
-        if self.unused and self.attached - self.unused + self.needed <= self.limit:
+        fits_without_unused = self.attached - self.unused + self.needed <= self.limit
+        if self.unused and fits_without_unused:
             return waiting_outlook("an unused volume is detached")
         return super().outlook(evidence)

@@ -1,4 +1,10 @@
-"""The diagnoses for a claim that waits for its provisioner."""
+"""The diagnoses for a pod whose claim waits for a provisioner to create its volume.
+
+The provisioner may report a failure, may not be installed, or may not have finished yet. Each
+diagnosis class recognizes one of these cases in the `Evidence` about a pod, and words the answer.
+Its `needs` say what the pod waits for, so that kschedx can go on to examine the component that
+should provide it, such as the driver's own pods.
+"""
 
 import re
 from collections.abc import Iterable, Iterator
@@ -69,7 +75,7 @@ class AwaitedClaim(Record):
     """Whether the provisioner has been asked for the volume."""
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        """Yield what the claim needs, and what the scheduler does while it has no volume."""
+        """Yield rows on what the claim needs, and on what the scheduler does in the meantime."""
         yield volume_needs_row(self.claim)
         yield Row(Label.NEEDS, f"the provisioner {self.driver}", is_detail=True)
         if not self.node:
@@ -86,47 +92,53 @@ def awaited_claims(evidence: Evidence) -> Iterator[AwaitedClaim]:
     attempt = evidence.attempt
     snapshot = evidence.snapshot
     if not attempt.traces and attempt.prefilter is None:
-        return
-    immediate = unbound_claims(evidence)
+        return  # the scheduler has neither checked a node nor rejected the pod beforehand
+    immediate_claims = unbound_claims(evidence)
     for _, claim in claims_of(evidence.pod, snapshot):
         storage_class = snapshot.get(StorageClass, storage_class_name(claim))
         if claim.spec.volume_name or storage_class is None or is_static(storage_class):
             continue
         driver = driver_of(storage_class, snapshot)
-        selected = claim.metadata.annotations.get(SELECTED_NODE, "")
-        if selected and attempt.traces:
-            yield AwaitedClaim(claim, storage_class, driver, selected, requested=True)
-        elif claim in immediate and not free_volume(claim, snapshot):
+        selected_node = claim.metadata.annotations.get(SELECTED_NODE, "")
+        if selected_node and attempt.traces:
+            # With WaitForFirstConsumer, this annotation tells the provisioner to begin.
+            yield AwaitedClaim(claim, storage_class, driver, selected_node, requested=True)
+        elif claim in immediate_claims and not free_volume(claim, snapshot):
+            # With Immediate binding, the provisioner begins as soon as the claim exists.
             yield AwaitedClaim(claim, storage_class, driver, "", requested=True)
         elif attempt.winners and not free_volume(claim, snapshot):
+            # No node is selected now. Only a recorded failure shows an earlier request.
             requested = bool(recorded_timeout(evidence.pod))
             yield AwaitedClaim(claim, storage_class, driver, attempt.winners[0], requested)
 
 
 def _awaited_claim(key: str, evidence: Evidence) -> AwaitedClaim:
-    return next(each for each in awaited_claims(evidence) if key_of(each.claim) == key)
+    """Return the awaited claim with the key "namespace/name", which must be among them."""
+    return next(awaited for awaited in awaited_claims(evidence) if key_of(awaited.claim) == key)
 
 
 def free_volume(claim: PersistentVolumeClaim, snapshot: Snapshot) -> str:
     """Return the name of an existing volume that the claim could bind to, or else ""."""
     try:
         finder = MatchFinder(snapshot.all(PersistentVolume).values(), Release().minor)
-        found = finder.matches(claim).volume_for_any_node(())
+        volume = finder.matches(claim).volume_for_any_node(())
     except SelectorError:
         return ""
-    return found.name if found is not None else ""
+    return volume.name if volume is not None else ""
 
 
 def driver_on_nodes(driver: str, evidence: Evidence) -> Need:
-    """Return the need for a CSI driver that no node has registered."""
+    """Return the need for a CSI driver on the nodes that fit the pod, or else on all nodes."""
     return Need(NeedKind.MOUNT, driver, tuple(evidence.attempt.feasible or evidence.cluster.nodes))
 
 
 def is_installed(driver: str, evidence: Evidence) -> bool:
     """Return whether the cluster has the CSIDriver object or a workload of the driver."""
+    # The driver's node plugin meets the first need, and its provisioner the second.
     needs = (driver_on_nodes(driver, evidence), Need(NeedKind.VOLUME, driver))
-    found = (evidence.actor(need).certainty is not Certainty.POSSIBLE for need in needs)
-    return evidence.snapshot.get(CSIDriver, driver) is not None or any(found)
+    if evidence.snapshot.get(CSIDriver, driver) is not None:
+        return True
+    return any(evidence.actor(need).certainty is not Certainty.POSSIBLE for need in needs)
 
 
 class ProvisioningFailed(ClaimDiagnosis):
@@ -145,12 +157,13 @@ class ProvisioningFailed(ClaimDiagnosis):
     def recognize(cls, evidence: Evidence) -> Self | None:
         snapshot = evidence.snapshot
         if evidence.situation is Situation.NOT_CHECKED:
+            # The replay does not tell which claims the pod waits for, so look at all of them.
             claims = [claim for _, claim in claims_of(evidence.pod, snapshot)]
         else:
             claims = [awaited.claim for awaited in awaited_claims(evidence)]
-        recorded = recorded_timeout(evidence.pod)
+        scheduler_message = recorded_timeout(evidence.pod)
         for claim in claims:
-            gave_up = f'provisioning failed for PVC "{claim.name}"' in recorded
+            gave_up = f'provisioning failed for PVC "{claim.name}"' in scheduler_message
             if not claim.spec.volume_name and (gave_up or provisioning_failure(claim, evidence)):
                 storage_class = snapshot.get(StorageClass, storage_class_name(claim))
                 driver = driver_of(storage_class, snapshot) if storage_class else ""
@@ -161,9 +174,9 @@ class ProvisioningFailed(ClaimDiagnosis):
         failure = provisioning_failure(self.item(evidence), evidence)
         if zone := zone_without_node(failure, evidence):
             return f"its claim {self.name} needs a volume in zone {zone}, which has no node"
-        words = f' ("{failure.gist}")' if failure and failure.gist else ""
-        who = f"the provisioner {self.driver}" if self.driver else "Kubernetes"
-        return f"{who} fails to create the volume for its claim {self.name}{words}"
+        quotation = f' ("{failure.gist}")' if failure and failure.gist else ""
+        provisioner = f"the provisioner {self.driver}" if self.driver else "Kubernetes"
+        return f"{provisioner} fails to create the volume for its claim {self.name}{quotation}"
 
     def origin(self, evidence: Evidence) -> Origin | None:
         failure = provisioning_failure(self.item(evidence), evidence)
@@ -176,21 +189,25 @@ class ProvisioningFailed(ClaimDiagnosis):
         if failure := provisioning_failure(self.item(evidence), evidence):
             yield Row.of(Label.REPORTED, failure.summary(evidence.cluster.calendar))
         else:
-            gave_up = "the provisioner has given up on the node that the scheduler chose"
-            yield Row(Label.REPORTED, gave_up, source=recorded_origin(evidence))
+            yield Row(
+                Label.REPORTED,
+                "the provisioner has given up on the node that the scheduler chose",
+                source=recorded_origin(evidence),
+            )
         for awaited in awaited_claims(evidence):
             if key_of(awaited.claim) == self.claim:
                 yield from awaited.rows(evidence)
-        zone = zone_without_node(failure, evidence)
-        if zones := nearest_first(zone, zones_with_nodes(evidence)) if zone else []:
-            yield Row(Label.FOUND, f"nodes in {noun_and_names('zone', zones)}")
+        if empty_zone := zone_without_node(failure, evidence):
+            other_zones = nearest_first(empty_zone, zones_with_nodes(evidence))
+            if other_zones:
+                yield Row(Label.FOUND, f"nodes in {noun_and_names('zone', other_zones)}")
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
         failure = provisioning_failure(self.item(evidence), evidence)
         if failure is None or failure.is_stale(evidence.cluster.calendar):
             return None
-        lasts = failure.meaning in LASTING or zone_without_node(failure, evidence)
-        return STAYS if lasts else None
+        is_permanent = failure.meaning in LASTING or zone_without_node(failure, evidence)
+        return STAYS if is_permanent else None
 
     def needs(self, evidence: Evidence) -> Iterable[Need]:
         return [Need(NeedKind.VOLUME, self.driver)] if self.driver else []
@@ -202,23 +219,33 @@ def zones_with_nodes(evidence: Evidence) -> set[str]:
 
 
 def zone_without_node(failure: Reported | None, evidence: Evidence) -> str:
-    """Return the zone in which the provisioner has found no node, if it still has none."""
+    """Return the zone in which the provisioner has found no node, according to `failure`.
+
+    Return "" if the failure names no such zone, or if the zone has a node by now.
+    """
     phrase = failure.phrase(Meaning.NO_NODE_IN_ZONE) if failure else None
-    zone = "".join(phrase.names[:1]) if phrase else ""
+    zone = phrase.names[0] if phrase and phrase.names else ""
     return "" if zone in zones_with_nodes(evidence) else zone
 
 
 def provisioning_failure(claim: PersistentVolumeClaim, evidence: Evidence) -> Reported | None:
-    """Return the event on the claim's last provisioning failure; None if it is outdated."""
+    """Return the event on the claim's last provisioning failure.
+
+    Return None if there is no such event, if provisioning has succeeded since, or if the event is
+    about a missing StorageClass and other diagnoses can explain that.
+    """
     snapshot = evidence.snapshot
     event = latest_event(snapshot, claim, "ProvisioningFailed", "ProvisioningSucceeded")
     if event is None and not storage_class_name(claim):
         event = latest_event(snapshot, claim, "FailedBinding")
     if event is None or event.reason == "ProvisioningSucceeded":
         return None
-    about_class = event.meaning in (Meaning.MISSING_CLASS, Meaning.NO_CLASS)
-    # Without a class nothing is provisioned. A text gets its answer from `shown_claims`.
-    return None if about_class and (snapshot.read(StorageClass) or snapshot.unknown) else event
+    is_about_class = event.meaning in (Meaning.MISSING_CLASS, Meaning.NO_CLASS)
+    # Without a class, no provisioner is involved. classes.py explains that if the classes were
+    # read, and shown_claims.py if the input is pasted text, which has unknown fields.
+    if is_about_class and (snapshot.read(StorageClass) or snapshot.unknown):
+        return None
+    return event
 
 
 class ProvisionerAbsent(ClaimDiagnosis):
@@ -239,8 +266,9 @@ class ProvisionerAbsent(ClaimDiagnosis):
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         for awaited in awaited_claims(evidence):
-            at_work = latest_event(evidence.snapshot, awaited.claim, "Provisioning")
-            if at_work is None and is_absent(awaited.storage_class, evidence.snapshot):
+            # This event comes from the provisioner itself, so it shows that there is one.
+            start_event = latest_event(evidence.snapshot, awaited.claim, "Provisioning")
+            if start_event is None and is_absent(awaited.storage_class, evidence.snapshot):
                 return cls(key_of(awaited.claim), awaited.storage_class.name, awaited.driver)
         return None
 
@@ -266,8 +294,7 @@ class ProvisionerAbsent(ClaimDiagnosis):
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         yield from _awaited_claim(self.claim, evidence).rows(evidence)
-        nodes = evidence.snapshot.all(CSINode).values()
-        drivers = nearest_first(self.driver, {d.name for node in nodes for d in node.spec.drivers})
+        drivers = nearest_first(self.driver, _registered_drivers(evidence.snapshot))
         found = f"only the {noun_and_names('driver', drivers)}" if drivers else "no CSI driver"
         yield Row(Label.FOUND, f"{found} on the nodes")
 
@@ -281,22 +308,33 @@ class ProvisionerAbsent(ClaimDiagnosis):
         return driver_on_nodes(self.driver, evidence), Need(NeedKind.VOLUME, self.driver)
 
     def meant_provisioner(self, evidence: Evidence) -> str:
-        return _meant_provisioner(self.storage_class, evidence.snapshot)
+        """Return the provisioner whose name the claim's class probably misspells, or ""."""
+        return _find_intended_provisioner(self.storage_class, evidence.snapshot)
 
 
-def _meant_provisioner(storage_class: str, snapshot: Snapshot) -> str:
-    """Return the provisioner that the class misspells, if its own has left no trace."""
+def _registered_drivers(snapshot: Snapshot) -> set[str]:
+    """Return the names of the CSI drivers that any node has registered."""
+    return {driver.name for node in snapshot.all(CSINode).values() for driver in node.spec.drivers}
+
+
+def _find_intended_provisioner(storage_class: str, snapshot: Snapshot) -> str:
+    """Return the provisioner whose name the StorageClass probably misspells.
+
+    Return "" if the name in the class is a known provisioner, or if no known one is similar.
+    """
     name = snapshot.all(StorageClass)[storage_class].provisioner
     volumes = snapshot.all(PersistentVolume)
-    known = {driver.name for node in snapshot.all(CSINode).values() for driver in node.spec.drivers}
+    known = _registered_drivers(snapshot)
     known |= {volume.metadata.annotations.get(PROVISIONED_BY, "") for volume in volumes.values()}
     if name in known or name in MIGRATED or snapshot.get(CSIDriver, name) is not None:
         return ""
-    # The first word is a product of its own: efs.csi.aws.com is not ebs.csi.aws.com.
-    meant = likely_intended_name(name, known)
-    ours = name.partition(".")[0]
-    theirs = meant.partition(".")[0]
-    return meant if ours == theirs or likely_intended_name(ours, [theirs]) else ""
+    similar_name = likely_intended_name(name, known)
+    # The first word names the product, so efs.csi.aws.com is no misspelling of ebs.csi.aws.com.
+    product = name.partition(".")[0]
+    similar_product = similar_name.partition(".")[0]
+    if product == similar_product or likely_intended_name(product, [similar_product]):
+        return similar_name
+    return ""
 
 
 _REMINDER_SECONDS: Final = 15
@@ -323,22 +361,22 @@ class VolumeNotCreated(ClaimDiagnosis):
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         for awaited in awaited_claims(evidence):
+            # If the pod no longer fits the selected node, a volume there would not help.
             if awaited.requested and awaited.node in ("", *evidence.attempt.feasible):
                 key = key_of(awaited.claim)
-                overdue = _need(awaited, evidence).overdue
+                overdue = _volume_need(awaited, evidence).overdue
                 return cls(key, awaited.storage_class.name, awaited.driver, overdue)
         return None
 
     def reason(self, evidence: Evidence) -> str:
-        yet = "" if self.overdue else " yet"
-        volume = f"the volume for its claim {self.name}"
-        return f"the provisioner {self.driver} has not created {volume}{yet}"
+        text = f"the provisioner {self.driver} has not created the volume for its claim {self.name}"
+        return text if self.overdue else f"{text} yet"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         awaited = _awaited_claim(self.claim, evidence)
         yield from awaited.rows(evidence)
-        if meant := self.meant_provisioner(evidence):
-            yield Row(Label.FOUND, f"the provisioner {meant}, which has created other volumes")
+        if intended := self.meant_provisioner(evidence):
+            yield Row(Label.FOUND, f"the provisioner {intended}, which has created other volumes")
         if event := latest_event(evidence.snapshot, awaited.claim, "Provisioning"):
             yield Row(
                 Label.REPORTED,
@@ -348,29 +386,42 @@ class VolumeNotCreated(ClaimDiagnosis):
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
         if not self.meant_provisioner(evidence):
-            yield _need(_awaited_claim(self.claim, evidence), evidence)
+            yield _volume_need(_awaited_claim(self.claim, evidence), evidence)
 
     def meant_provisioner(self, evidence: Evidence) -> str:
+        """Return the provisioner whose name the claim's class probably misspells, or "".
+
+        A misspelling is suspected only if the volume is overdue and no provisioner has begun.
+        """
         has_begun = latest_event(evidence.snapshot, self.item(evidence), "Provisioning")
-        is_idle = self.overdue and not has_begun
-        return _meant_provisioner(self.storage_class, evidence.snapshot) if is_idle else ""
+        if has_begun or not self.overdue:
+            return ""
+        return _find_intended_provisioner(self.storage_class, evidence.snapshot)
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
-        normally = "the volume is created, which normally takes less than a minute"
-        return None if self.overdue else waiting_outlook(normally)
+        if self.overdue:
+            return None
+        return waiting_outlook("the volume is created, which normally takes less than a minute")
 
 
-def _need(awaited: AwaitedClaim, evidence: Evidence) -> Need:
-    """Return the need for the claim's volume, with the time for which it has lasted at least."""
+def _volume_need(awaited: AwaitedClaim, evidence: Evidence) -> Need:
+    """Return the need for the claim's volume, with a lower bound on how long it has been unmet.
+
+    Nothing records when the provisioner was asked, so this takes the longest of several estimates.
+    """
     claim = awaited.claim
+    waited_seconds = 0
     reminder = latest_event(evidence.snapshot, claim, "ExternalProvisioning")
-    waited = reminder.times * _REMINDER_SECONDS if reminder is not None else 0
     if reminder is not None:
-        waited += evidence.seconds_since(reminder.seen_at) or 0
-    if evidence.pod.condition("PodScheduled") is None:  # its first attempt chose the node
-        waited = max(waited, evidence.lasted([claim]) or 0)
+        waited_seconds = reminder.times * _REMINDER_SECONDS
+        waited_seconds += evidence.seconds_since(reminder.seen_at) or 0
+    # Without this condition, the scheduler's first attempt chose the node. So the wait began as
+    # soon as both the pod and the claim existed.
+    if evidence.pod.condition("PodScheduled") is None:
+        waited_seconds = max(waited_seconds, evidence.lasted([claim]) or 0)
     if recorded_timeout(evidence.pod):
-        waited = max(waited, _BIND_TIMEOUT_SECONDS)
-    if not awaited.node:  # otherwise nothing records when the scheduler chose the node
-        waited = max(waited, evidence.seconds_since(claim.metadata.creation_timestamp) or 0)
-    return Need(NeedKind.VOLUME, awaited.driver, waited=waited)
+        waited_seconds = max(waited_seconds, _BIND_TIMEOUT_SECONDS)
+    if not awaited.node:  # the class binds immediately, so the wait began with the claim
+        claim_age = evidence.seconds_since(claim.metadata.creation_timestamp)
+        waited_seconds = max(waited_seconds, claim_age or 0)
+    return Need(NeedKind.VOLUME, awaited.driver, waited=waited_seconds)

@@ -1,6 +1,9 @@
-"""Why a claim has no volume, as far as its events and the listed volumes and classes show it.
+"""Explains an unbound claim from incomplete input, such as pasted output of `kubectl describe`.
 
-A text may list only some volumes and classes, so nothing here says that one does not exist.
+kschedx cannot replay the scheduler on such input. So it goes by the claim's events, and by the
+volumes and StorageClasses that the input happens to show. Each result is a `ShownState`: a reason
+for the answer's headline, with the rows that support it. The input may list only some volumes and
+classes, so one that is not listed may still exist.
 """
 
 import re
@@ -31,148 +34,185 @@ from kschedx.model.ecosystem.scheduler_advice import WAITS_FOR_CLAIM
 from kschedx.model.snapshot import unknown_fields as unknown
 from kschedx.model.snapshot.snapshot import Snapshot
 
-_REASONS: Final = ("ProvisioningFailed", "FailedBinding", "ExternalProvisioning")
-_PROVISIONER: Final = r"external provisioner ['\"]([\w./-]+)"
-_DECIDED_BY: Final = {
+_EVENT_REASONS: Final = ("ProvisioningFailed", "FailedBinding", "ExternalProvisioning")
+"""The reasons of the events that say why a claim has no volume."""
+_PROVISIONER_PATTERN: Final = r"external provisioner ['\"]([\w./-]+)"
+"""The pattern for the provisioner's name in the event ExternalProvisioning."""
+_FIELD_BY_FACT: Final = {
     "storage_class": unknown.CLAIM_CLASS,
     "volume_mode": unknown.VOLUME_MODE,
     "capacity_bytes": "spec.capacity.storage",
     "missing_access_modes": unknown.CLAIM_MODES,
 }
-"""For a fact of a difference, the field of the claim or the volume that it rests on."""
+"""The field of the claim or the volume from which each fact of a `Difference` is computed."""
 
 
 def shown_claims(evidence: Evidence) -> Iterator[ShownState]:
-    """Yield the state of each unbound claim of a pod that waits for nothing else."""
-    reported = quoted_reason(evidence.pod)
-    if reported and not re.search(WAITS_FOR_CLAIM, reported):
+    """Yield the state of each of the pod's Pending claims.
+
+    Yield nothing if the scheduler's message gives a reason that is not about a claim.
+    """
+    scheduler_reason = quoted_reason(evidence.pod)
+    if scheduler_reason and not re.search(WAITS_FOR_CLAIM, scheduler_reason):
         return
     for _, claim in claims_of(evidence.pod, evidence.snapshot):
         if claim.status.phase == "Pending":
             yield from shown_claim(claim, evidence)
-    if beside := _claim_beside(evidence):
+    if guessed_claim := _guess_claim_of_pod(evidence):
         doubt = Row(Label.UNSURE, "the input does not show that the pod uses this claim")
-        for state in shown_claim(beside, evidence, "the claim in the input"):
+        for state in shown_claim(guessed_claim, evidence, "the claim in the input"):
             yield state._replace(rows=(*state.rows, doubt))
 
 
-def _claim_beside(evidence: Evidence) -> PersistentVolumeClaim | None:
-    """Return the only failing claim of a text, if that leaves out the volumes of its only pod."""
+def _guess_claim_of_pod(evidence: Evidence) -> PersistentVolumeClaim | None:
+    """Return the claim that the pod probably uses, if the input does not show the pod's volumes.
+
+    The guess is made only if the input has a single pod, and a single failing claim in that pod's
+    namespace. Otherwise the result is None.
+    """
     snapshot = evidence.snapshot
     pod = evidence.pod
-    is_open = unknown.VOLUMES in snapshot.unknown_fields_of(pod) and not pod.spec.volumes
-    if not is_open or pod.spec.node_name or len(snapshot.all(Pod)) > 1:
+    volumes_unknown = unknown.VOLUMES in snapshot.unknown_fields_of(pod) and not pod.spec.volumes
+    if not volumes_unknown or pod.spec.node_name or len(snapshot.all(Pod)) > 1:
         return None
-    failing = [
-        claim
-        for claim in snapshot.all(PersistentVolumeClaim).values()
-        if claim.namespace == pod.namespace and claim.status.phase == "Pending"
-        if latest_event(snapshot, claim, *_REASONS)
-    ]
-    return failing[0] if len(failing) == 1 else None
+    failing_claims = []
+    for claim in snapshot.all(PersistentVolumeClaim).values():
+        is_candidate = claim.namespace == pod.namespace and claim.status.phase == "Pending"
+        if is_candidate and latest_event(snapshot, claim, *_EVENT_REASONS):
+            failing_claims.append(claim)
+    return failing_claims[0] if len(failing_claims) == 1 else None
 
 
 def shown_claim(
     claim: PersistentVolumeClaim, evidence: Evidence, subject: str = ""
 ) -> Iterator[ShownState]:
-    """Yield what the input shows about an unbound claim, if that is more than its phase."""
+    """Yield the state of one unbound claim; nothing if the input shows no more than its phase.
+
+    `subject` is how the headline refers to the claim. The default is "its claim NAME".
+    """
     snapshot = evidence.snapshot
-    name = storage_class_name(claim)
     subject = subject or f"its claim {claim.name}"
-    event = latest_event(snapshot, claim, *_REASONS)
-    reported = [Row.of(Label.REPORTED, event.summary(evidence.cluster.calendar))] if event else []
+    event = latest_event(snapshot, claim, *_EVENT_REASONS)
     origin = event.source if event else Origin.of(claim, unknown.PHASE)
-    missing = event and event.phrase(Meaning.MISSING_CLASS)
-    storage_class = snapshot.get(StorageClass, name)
-    is_known = unknown.CLAIM_CLASS not in snapshot.unknown_fields_of(claim)
+    make_state = partial(ShownState, origin=origin, claim=claim)
+
+    class_name = storage_class_name(claim)
+    storage_class = snapshot.get(StorageClass, class_name)
+    is_class_name_known = unknown.CLAIM_CLASS not in snapshot.unknown_fields_of(claim)
+    missing_class_phrase = event and event.phrase(Meaning.MISSING_CLASS)
     # Volumes that are created by hand need only the name of a class, not the object.
-    has_volumes = name in map(volume_class, snapshot.all(PersistentVolume).values())
-    is_by_hand = is_static(storage_class) if storage_class else _lacks_volume(evidence)
-    nearest = list(_nearest_rows(claim, evidence))
-    shown = partial(ShownState, origin=origin, claim=claim)
-    around = (*reported, *_class_rows(snapshot), *nearest)
-    if event and (named := re.search(_PROVISIONER, event.text)):
-        why = f"{subject} waits for the provisioner {named[1]}"
-        yield shown(why, reported, StateKind.WAITS_FOR_PROVISIONER, name=named[1])
-    elif (event and event.meaning is Meaning.NO_CLASS) or (is_known and not name):
-        why = f"{subject} has no StorageClass, and is bound to no volume"
-        yield shown(why, around, StateKind.NO_CLASS)
-    elif is_known and (is_by_hand or (missing and has_volumes)):
+    class_has_volumes = class_name in map(volume_class, snapshot.all(PersistentVolume).values())
+    is_static_class = is_static(storage_class) if storage_class else _found_no_volume(evidence)
+
+    event_rows: list[Row] = []
+    if event:
+        event_rows.append(Row.of(Label.REPORTED, event.summary(evidence.cluster.calendar)))
+    volume_rows = list(_volume_rows(claim, evidence))
+    all_rows = (*event_rows, *_class_rows(snapshot), *volume_rows)
+
+    if event and (match := re.search(_PROVISIONER_PATTERN, event.text)):
+        provisioner = match[1]
+        reason = f"{subject} waits for the provisioner {provisioner}"
+        yield make_state(reason, event_rows, StateKind.WAITS_FOR_PROVISIONER, name=provisioner)
+    elif (event and event.meaning is Meaning.NO_CLASS) or (is_class_name_known and not class_name):
+        reason = f"{subject} has no StorageClass, and is bound to no volume"
+        yield make_state(reason, all_rows, StateKind.NO_CLASS)
+    elif is_class_name_known and (is_static_class or (missing_class_phrase and class_has_volumes)):
         if storage_class:
-            nearest.append(_found(f"no provisioner for class {name}"))
-        yield shown(
-            f"no volume is available for {subject}", [*reported, *nearest], StateKind.NO_VOLUME
+            volume_rows.append(_found_row(f"no provisioner for class {class_name}"))
+        reason = f"no volume is available for {subject}"
+        yield make_state(reason, [*event_rows, *volume_rows], StateKind.NO_VOLUME)
+    elif missing_class_phrase:
+        missing_name = missing_class_phrase.names[0] if missing_class_phrase.names else ""
+        reason = f"{subject} needs StorageClass {missing_name}, which was not found"
+        yield make_state(reason, all_rows, StateKind.CLASS_MISSING, name=missing_name)
+    elif is_class_name_known and storage_class is None and all_rows:
+        rows = (Row(Label.NEEDS, f"StorageClass {class_name}"), *all_rows)
+        yield make_state(
+            f"{subject} is not bound", rows, StateKind.CLASS_NOT_SHOWN, name=class_name
         )
-    elif missing:
-        name = "".join(missing.names[:1])
-        why = f"{subject} needs StorageClass {name}, which was not found"
-        yield shown(why, around, StateKind.CLASS_MISSING, name=name)
-    elif is_known and storage_class is None and around:
-        rows = (Row(Label.NEEDS, f"StorageClass {name}"), *around)
-        yield shown(f"{subject} is not bound", rows, StateKind.CLASS_NOT_SHOWN, name=name)
 
 
-def _lacks_volume(evidence: Evidence) -> bool:
-    """Return whether the scheduler has looked for an existing volume, as none is provisioned."""
+def _found_no_volume(evidence: Evidence) -> bool:
+    """Return whether the scheduler reports that it found no existing volume to bind."""
     return "find available persistent volumes" in quoted_reason(evidence.pod)
 
 
-def _found(text: str) -> Row:
+def _found_row(text: str) -> Row:
     return Row(Label.FOUND, text)
 
 
 def _class_rows(snapshot: Snapshot) -> Iterator[Row]:
-    classes = sorted(snapshot.all(StorageClass).items())
-    if names := [f"{name} (default)" if each.is_default else name for name, each in classes]:
+    """Yield a row on the StorageClasses in the input; nothing if the input is silent on them."""
+    names = [
+        f"{name} (default)" if storage_class.is_default else name
+        for name, storage_class in sorted(snapshot.all(StorageClass).items())
+    ]
+    if names:
         noun = inflect(len(names), "only StorageClass", "StorageClasses")
-        yield _found(f"{noun} {join_names(names)} in the input")
+        yield _found_row(f"{noun} {join_names(names)} in the input")
     elif snapshot.read(StorageClass):
-        yield _found("no StorageClass at all")
+        yield _found_row("no StorageClass at all")
 
 
 def known_differences(
     claim: PersistentVolumeClaim, volume: PersistentVolume, snapshot: Snapshot
 ) -> list[str]:
-    """Return the differences that rest on no unknown field."""
-    lacks = snapshot.unknown_fields_of(claim) | snapshot.unknown_fields_of(volume)
-    found = differences(claim, volume)
-    return [text for text, facts in found if lacks.isdisjoint(map(_DECIDED_BY.get, facts))]
+    """Return phrases on why the volume does not match the claim, such as "has no class".
+
+    A difference is left out if it comes from a field that the input does not show.
+    """
+    unknown_fields = snapshot.unknown_fields_of(claim) | snapshot.unknown_fields_of(volume)
+    return [
+        phrase
+        for phrase, facts in differences(claim, volume)
+        if unknown_fields.isdisjoint(map(_FIELD_BY_FACT.get, facts))
+    ]
 
 
 def free_volumes(claim: PersistentVolumeClaim, snapshot: Snapshot) -> list[PersistentVolume]:
     """Return the volumes that match the claim, as far as the input shows both."""
     volumes = snapshot.all(PersistentVolume).values()
-    named = (volume for volume in volumes if claim.spec.volume_name in ("", volume.name))
-    return [volume for volume in named if not known_differences(claim, volume, snapshot)]
+    # A claim with a volumeName accepts only that volume.
+    candidates = (volume for volume in volumes if claim.spec.volume_name in ("", volume.name))
+    return [volume for volume in candidates if not known_differences(claim, volume, snapshot)]
 
 
 def volume_place(volume: PersistentVolume, evidence: Evidence) -> str:
-    """Return the nodes of a volume, such as "zone=a", if they may be why no node can bind it."""
+    """Return the volume's node affinity, such as "zone=a", if it may be why the pod has no node.
+
+    That is so if the scheduler found no volume to bind, and no node in the input satisfies the
+    affinity. Return "" otherwise, or if the affinity is not a single `In` requirement.
+    """
+    if not _found_no_volume(evidence):
+        return ""
     nodes = evidence.cluster.nodes.values()
-    if not _lacks_volume(evidence) or any(
-        satisfies_volume_affinity(volume_node_affinity(volume), n.labels) for n in nodes
-    ):
+    if any(satisfies_volume_affinity(volume_node_affinity(volume), node.labels) for node in nodes):
         return ""
     affinity = volume.spec.node_affinity
     terms = affinity.required.node_selector_terms if affinity and affinity.required else ()
     rules = [requirement for term in terms for requirement in term.match_expressions]
-    is_plain = len(rules) == 1 and rules[0].operator == "In"
-    return f"{rules[0].key}={join_few_names(rules[0].values, 'or')}" if is_plain else ""
+    if len(rules) != 1 or rules[0].operator != "In":
+        return ""
+    return f"{rules[0].key}={join_few_names(rules[0].values, 'or')}"
 
 
-def _nearest_rows(claim: PersistentVolumeClaim, evidence: Evidence) -> Iterator[Row]:
+def _volume_rows(claim: PersistentVolumeClaim, evidence: Evidence) -> Iterator[Row]:
+    """Yield rows on the volumes that may match the claim, or else on the closest volume."""
     snapshot = evidence.snapshot
     volumes = snapshot.all(PersistentVolume).values()
-    free = free_volumes(claim, snapshot)
-    if len(free) == 1 and (place := volume_place(free[0], evidence)):
-        yield _found(f"volume {free[0].name} may match, but is only for nodes with {place}")
-    elif free:
-        yield _found(f"{noun_and_names('volume', [each.name for each in free])}, which may match")
+    matching = free_volumes(claim, snapshot)
+    if len(matching) == 1 and (place := volume_place(matching[0], evidence)):
+        yield _found_row(f"volume {matching[0].name} may match, but is only for nodes with {place}")
+    elif matching:
+        names = [volume.name for volume in matching]
+        yield _found_row(f"{noun_and_names('volume', names)}, which may match")
         yield Row(Label.UNSURE, "the input does not show what the claim requests")
     elif volumes:
-        found = ((known_differences(claim, volume, snapshot), volume.name) for volume in volumes)
-        texts, name = min(found, key=lambda pair: (len(pair[0]), pair[1]))
-        yield _found(f"{format_count(len(volumes), 'volume')} in the input, and no match")
-        yield from (_found(f"volume {name} {text}") for text in texts[:2])
+        phrases = {volume.name: known_differences(claim, volume, snapshot) for volume in volumes}
+        closest = min(phrases, key=lambda name: (len(phrases[name]), name))
+        yield _found_row(f"{format_count(len(volumes), 'volume')} in the input, and no match")
+        for phrase in phrases[closest][:2]:
+            yield _found_row(f"volume {closest} {phrase}")
     elif snapshot.read(PersistentVolume):
-        yield _found("no PersistentVolume at all")
+        yield _found_row("no PersistentVolume at all")

@@ -1,4 +1,10 @@
-"""The diagnoses for a volume that no node can reach."""
+"""The diagnoses for a pod whose volume is in a place where the pod cannot run.
+
+For example, the volume is on the disk of a node that was removed, or in a zone that has no node.
+Each diagnosis class looks for one such problem among the *causes*, the reasons for which each node
+rejects the pod when kschedx replays the scheduler. It then words the answer: a `reason` for the
+headline, labelled `rows`, and an `outlook` on what happens if nobody acts.
+"""
 
 from collections.abc import Iterator
 from itertools import islice
@@ -58,21 +64,24 @@ class ClaimTiedToNode(ClaimDiagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        for cause in decisive_volume_problems(evidence, ProvisionedElsewhere).values():
-            return cls(cause.claim, cause.node, cause.node in evidence.cluster.nodes)
-        return None
+        causes = list(decisive_volume_problems(evidence, ProvisionedElsewhere).values())
+        if not causes:
+            return None
+        cause = causes[0]
+        return cls(cause.claim, cause.node, node_exists=cause.node in evidence.cluster.nodes)
 
     def reason(self, evidence: Evidence) -> str:
-        groups = other_groups(evidence, decisive_volume_problems(evidence, ProvisionedElsewhere))
-        state = describe_obstacle(groups, evidence) or "cannot take it"
-        state = state if self.node_exists else "no longer exists"
-        return f"its claim {self.name} is tied to {self.node}, which {state}"
+        # The claim rules out all nodes but the selected one. Find out what is wrong with that node.
+        ruled_out = decisive_volume_problems(evidence, ProvisionedElsewhere)
+        obstacle = (
+            describe_obstacle(other_groups(evidence, ruled_out), evidence) or "cannot take it"
+        )
+        node_state = obstacle if self.node_exists else "no longer exists"
+        return f"its claim {self.name} is tied to {self.node}, which {node_state}"
 
     def shared_reason(self, evidence: Evidence) -> str:
-        return (
-            "its unbound claim is tied to a node that "
-            f"{'rejects it' if self.node_exists else 'is gone'}"
-        )
+        node_state = "rejects it" if self.node_exists else "is gone"
+        return f"its unbound claim is tied to a node that {node_state}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         yield Row(Label.NEEDS, f"to run on {self.node}, by the claim's annotation selected-node")
@@ -82,9 +91,9 @@ class ClaimTiedToNode(ClaimDiagnosis):
         )
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
-        return (
-            None if self.node_exists else STAYS
-        )  # a provisioner that fails removes the annotation
+        # With an existing node, the outlook is unknown: a provisioner that fails removes the
+        # annotation, and the scheduler can then choose another node.
+        return None if self.node_exists else STAYS
 
 
 class VolumeNodeGone(ClaimDiagnosis):
@@ -107,12 +116,15 @@ class VolumeNodeGone(ClaimDiagnosis):
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         cause = unreachable_volume(evidence)
-        nodes = _missing_nodes(cause, evidence) if cause is not None else ()
-        return cls(cause.claim, cause.volume, nodes) if cause is not None and nodes else None
+        if cause is None:
+            return None
+        nodes = _missing_nodes(cause, evidence)
+        return cls(cause.claim, cause.volume, nodes) if nodes else None
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
-        for cause in {each.claim: each for each in evidence.causes.all(VolumeOutOfReach)}.values():
+        cause_by_claim = {cause.claim: cause for cause in evidence.causes.all(VolumeOutOfReach)}
+        for cause in cause_by_claim.values():
             if missing := _missing_nodes(cause, evidence):
                 yield make_remark(
                     "volume-on-missing-node",
@@ -146,13 +158,19 @@ class VolumeNodeGone(ClaimDiagnosis):
         if self.may_be_misnamed(evidence):
             names = nearest_first(self.nodes[0], evidence.cluster.nodes)
             yield Row(Label.FOUND, noun_and_names("node", names))
-            new = f"volume {self.volume} has no provisioner, and its claim is as new as the pod"
-            yield Row(Label.FOUND, new, is_detail=True)
+            yield Row(
+                Label.FOUND,
+                f"volume {self.volume} has no provisioner, and its claim is as new as the pod",
+                is_detail=True,
+            )
         if evidence.scale_up is not None and evidence.scale_up.node is not None:
             yield Row(Label.AUTOSCALER, f"{evidence.scale_up.autoscaler} would add a node in vain")
 
     def may_be_misnamed(self, evidence: Evidence) -> bool:
-        """Return whether the volume seems made by hand, and no pod can have used it yet."""
+        """Return whether the volume may name a node that never existed, rather than a lost one.
+
+        That is plausible if a person wrote the PersistentVolume, and no pod can have used it yet.
+        """
         snapshot = evidence.snapshot
         volume = snapshot.get(PersistentVolume, self.volume)
         claim = snapshot.get(PersistentVolumeClaim, self.claim)
@@ -165,24 +183,25 @@ class VolumeNodeGone(ClaimDiagnosis):
         if storage_class is not None and not is_static(storage_class):
             return False
         if any(pod.spec.node_name in self.nodes for pod in snapshot.all(Pod).values()):
-            return False
+            return False  # a pod is still bound to the node, so the node did exist
         if likely_intended_node(self.nodes[0], evidence.cluster):
             return True
         claim_age = evidence.seconds_since(claim.metadata.creation_timestamp)
         pod_age = evidence.seconds_since(evidence.pod.metadata.creation_timestamp)
         if claim_age is None or pod_age is None:
             return False
-        return claim_age - pod_age <= 2 * RETRY_SECONDS  # it was created with the pod
+        # If the claim was created at about the same time as the pod, no earlier pod has used it.
+        return claim_age - pod_age <= 2 * RETRY_SECONDS
 
 
 def _missing_nodes(
     cause: VolumeOutOfReach | VolumeInOtherZone, evidence: Evidence
 ) -> tuple[str, ...]:
-    """Return the nodes to which a local volume is tied, if none of them exists."""
+    """Return the nodes to which a local volume is tied, if none of them exists; otherwise ()."""
     place = VolumeLocation.of(cause, evidence.snapshot)
     nodes = evidence.cluster.nodes.values()
-    exists = any({node.name, node.labels.get(place.key)} & set(place.values) for node in nodes)
-    return place.values if place.is_local and not exists else ()
+    any_exists = any({node.name, node.labels.get(place.key)} & set(place.values) for node in nodes)
+    return place.values if place.is_local and not any_exists else ()
 
 
 class VolumeUnreachable(ClaimDiagnosis):
@@ -210,14 +229,8 @@ class VolumeUnreachable(ClaimDiagnosis):
         if cause is None:
             return None
         place = VolumeLocation.of(cause, evidence.snapshot)
-        unlabelled = (
-            node.name
-            for node in evidence.cluster.nodes.values()
-            if node.labels.get(place.key) not in place.values
-            and (node.name if place.is_local else node.labels.get(ZONE)) in place.values
-        )
-        first = tuple(islice(unlabelled, NAMED_OBJECTS))
-        return cls(cause.claim, cause.volume, place.key, place.values, first)
+        unlabelled = tuple(islice(_unlabelled_nodes(place, evidence), NAMED_OBJECTS))
+        return cls(cause.claim, cause.volume, place.key, place.values, unlabelled)
 
     @property
     def place(self) -> VolumeLocation:
@@ -234,8 +247,8 @@ class VolumeUnreachable(ClaimDiagnosis):
         if self.is_empty_zone(evidence):
             yield place_row(self.place, self.claim, evidence)
             zones = {node.labels.get(self.label, "") for node in evidence.cluster.nodes.values()}
-            if others := sorted(zones - {""}):
-                yield Row(Label.FOUND, f"nodes only in {join_names(others)}")
+            if other_zones := sorted(zones - {""}):
+                yield Row(Label.FOUND, f"nodes only in {join_names(other_zones)}")
             return
         cause = unreachable_volume(evidence)
         wanted = join_few_names(cause.wanted, "or") if cause is not None else ""
@@ -250,13 +263,26 @@ class VolumeUnreachable(ClaimDiagnosis):
             )
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
+        # The kubelet sets the hostname label itself, so no driver would correct it.
         if self.unlabelled and self.label != HOSTNAME:
             return waiting_outlook("the storage driver labels such a node")
         return default_outlook(evidence)
 
     def is_empty_zone(self, evidence: Evidence) -> bool:
+        """Return whether the volume is in a zone or region that has no node."""
         zones = (node.labels.get(self.label) for node in evidence.cluster.nodes.values())
         return self.place.is_zone and not self.unlabelled and set(self.values).isdisjoint(zones)
+
+
+def _unlabelled_nodes(place: VolumeLocation, evidence: Evidence) -> Iterator[str]:
+    """Yield the nodes that are in the volume's place, but lack the label that the volume needs.
+
+    For a local volume, a node's place is its name. Otherwise it is its standard zone label.
+    """
+    for node in evidence.cluster.nodes.values():
+        node_place = node.name if place.is_local else node.labels.get(ZONE)
+        if node_place in place.values and node.labels.get(place.key) not in place.values:
+            yield node.name
 
 
 class VolumeLabelConflict(Diagnosis):
@@ -279,15 +305,19 @@ class VolumeLabelConflict(Diagnosis):
     def recognize(cls, evidence: Evidence) -> Self | None:
         if not out_of_reach(evidence):
             return None
-        zoned = evidence.causes.on_nodes(VolumeInOtherZone)
-        far = evidence.causes.on_nodes(VolumeOutOfReach)
-        by_affinity = {cause.volume: cause for _, cause in far}
-        for volume, cause in {cause.volume: cause for _, cause in zoned}.items():
-            nodes = {node for node, each in zoned if each.volume == volume}
-            nodes.update(node for node, each in far if each.volume == volume)
-            if volume in by_affinity and len(nodes) == len(evidence.cluster.nodes):
-                place = VolumeLocation.of(by_affinity[volume], evidence.snapshot)
-                return cls(cause.claim, volume, cause.label, cause.wanted, str(place))
+        # Pairs of a node and the cause for which it rejects the pod.
+        label_rejections = evidence.causes.on_nodes(VolumeInOtherZone)
+        affinity_rejections = evidence.causes.on_nodes(VolumeOutOfReach)
+        label_causes = {cause.volume: cause for _, cause in label_rejections}
+        affinity_causes = {cause.volume: cause for _, cause in affinity_rejections}
+        for volume, label_cause in label_causes.items():
+            ruled_out = {node for node, cause in label_rejections if cause.volume == volume}
+            ruled_out.update(node for node, cause in affinity_rejections if cause.volume == volume)
+            if volume in affinity_causes and len(ruled_out) == len(evidence.cluster.nodes):
+                place = VolumeLocation.of(affinity_causes[volume], evidence.snapshot)
+                return cls(
+                    label_cause.claim, volume, label_cause.label, label_cause.wanted, str(place)
+                )
         return None
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
@@ -319,22 +349,22 @@ class VolumesApart(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        excluded = out_of_reach(evidence)
-        if not excluded or len(excluded) < len(evidence.cluster.nodes):
+        ruled_out_nodes = out_of_reach(evidence)
+        if not ruled_out_nodes or len(ruled_out_nodes) < len(evidence.cluster.nodes):
             return None
         causes: list[VolumeOutOfReach | VolumeInOtherZone]
         causes = [*evidence.causes.all(VolumeInOtherZone), *evidence.causes.all(VolumeOutOfReach)]
-        by_claim = dict(sorted({cause.claim: cause for cause in causes}.items()))
+        cause_by_claim = dict(sorted({cause.claim: cause for cause in causes}.items()))
         places = tuple(
-            str(VolumeLocation.of(cause, evidence.snapshot)) for cause in by_claim.values()
+            str(VolumeLocation.of(cause, evidence.snapshot)) for cause in cause_by_claim.values()
         )
-        return cls(tuple(by_claim), places) if len(set(places)) > 1 else None
+        return cls(tuple(cause_by_claim), places) if len(set(places)) > 1 else None
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        by_place: dict[str, list[str]] = {}
+        claims_by_place: dict[str, list[str]] = {}
         for claim, place in zip(self.claims, self.places, strict=True):
-            by_place.setdefault(place, []).append(evidence.name(claim))
-        for place, names in by_place.items():
+            claims_by_place.setdefault(place, []).append(evidence.name(claim))
+        for place, names in claims_by_place.items():
             yield Row(Label.NEEDS, f"{noun_and_names('claim', names)} {place}")
 
     def outlook(self, evidence: Evidence) -> Outlook | None:

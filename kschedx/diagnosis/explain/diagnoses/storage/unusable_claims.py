@@ -1,4 +1,11 @@
-"""The diagnoses for a claim that is missing, being deleted, or unusable for the pod."""
+"""The diagnoses for a claim that is missing, being deleted, or unusable for the pod.
+
+Each diagnosis class recognizes one problem in the `Evidence` about a pod, mostly by a *cause*: a
+reason for which the pod is rejected when kschedx replays the scheduler. It then words the answer: a
+`reason` for the headline, labelled `rows`, and an `outlook` on what happens if nobody acts. Its
+`needs` say what the pod waits for, so that kschedx can examine the component that should provide
+it.
+"""
 
 from collections.abc import Iterable, Iterator
 from typing import Final, Self
@@ -55,12 +62,12 @@ from kschedx.replay.engine.causes.claims import (
 )
 from kschedx.replay.engine.causes.room import UncountableClaim
 
-_OF_ALL_CLAIMS: Final = (
+_CLAIM_QUOTA_RESOURCES: Final = (
     "requests.storage",
     "persistentvolumeclaims",
     "count/persistentvolumeclaims",
 )
-"""The resources of a quota that every claim uses."""
+"""The resources of a ResourceQuota that every claim counts against, whatever its class."""
 
 
 class ClaimMissing(ClassDiagnosis):
@@ -83,7 +90,7 @@ class ClaimMissing(ClassDiagnosis):
         if not isinstance(cause, ClaimCause | UncountableClaim):
             return None
         if evidence.what_if.outdated is not None and not is_from_template(cause.claim, evidence):
-            return None  # the current revision no longer has this mistake
+            return None  # the pod is outdated, and its StatefulSet's current revision would fit
         creator = ""
         if isinstance(cause, EphemeralClaimPending):
             creator = CONTROLLER_MANAGER
@@ -106,7 +113,8 @@ class ClaimMissing(ClassDiagnosis):
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         if self.quota:
-            yield Row(Label.QUOTA, next(_full_quotas(self.claim, evidence))[1])
+            _, usage = next(_full_quotas(self.claim, evidence))
+            yield Row(Label.QUOTA, usage)
         elif self.creator:
             need = controller_need(evidence)
             late = f", but has not in {format_roughly(need.waited or 0)}" if need.overdue else ""
@@ -116,15 +124,20 @@ class ClaimMissing(ClassDiagnosis):
         yield from next_obstacle_rows(evidence)
 
     def _existing_claim_rows(self, evidence: Evidence) -> Iterator[Row]:
+        """Yield a row on the existing claims that the pod's author may have meant."""
         claims = evidence.snapshot.all(PersistentVolumeClaim).values()
-        elsewhere = sorted(claim.namespace for claim in claims if claim.name == self.name)
+        other_namespaces = sorted(claim.namespace for claim in claims if claim.name == self.name)
         if similar := self.similar(evidence):
             yield Row(Label.FOUND, f"claim {similar}, with a similar name")
-        elif elsewhere:
-            namespaces = noun_and_names("namespace", elsewhere)
+        elif other_namespaces:
+            namespaces = noun_and_names("namespace", other_namespaces)
             yield Row(Label.FOUND, f"that name in {namespaces}, whose claims the pod cannot use")
-        elif names := sorted(c.name for c in claims if c.namespace == evidence.pod.namespace):
-            yield Row(Label.FOUND, f"{noun_and_names('claim', names)} in its namespace")
+        else:
+            names = sorted(
+                claim.name for claim in claims if claim.namespace == evidence.pod.namespace
+            )
+            if names:
+                yield Row(Label.FOUND, f"{noun_and_names('claim', names)} in its namespace")
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
         if self.quota:
@@ -144,16 +157,19 @@ class ClaimMissing(ClassDiagnosis):
 
     @property
     def is_ephemeral(self) -> bool:
+        """Whether the missing claim is that of a generic ephemeral volume."""
         return self.creator == CONTROLLER_MANAGER
 
     def similar(self, evidence: Evidence) -> str:
         """Return the name of a claim that the pod may have misspelled, or "" if there is none."""
         mounted = dict(claims_of(evidence.pod, evidence.snapshot))
         claims = evidence.snapshot.all(PersistentVolumeClaim).items()
-        others = (
-            c for key, c in claims if key not in mounted and c.namespace == evidence.pod.namespace
+        unmounted_names = (
+            claim.name
+            for key, claim in claims
+            if key not in mounted and claim.namespace == evidence.pod.namespace
         )
-        return likely_intended_name(self.name, (claim.name for claim in others))
+        return likely_intended_name(self.name, unmounted_names)
 
     def meant_values(self, evidence: Evidence) -> Iterator[MeantValue]:
         if not (self.is_ephemeral or self.creator) and (similar := self.similar(evidence)):
@@ -161,25 +177,27 @@ class ClaimMissing(ClassDiagnosis):
 
 
 def _full_quotas(claim: str, evidence: Evidence) -> Iterator[tuple[str, str]]:
-    """Yield the name of each quota that has no room for a missing claim, with a clause on it."""
+    """Yield (name, usage in words) for each ResourceQuota that has no room for a missing claim."""
     pod = evidence.pod
     snapshot = evidence.snapshot
+    # A claim that comes from a template has a known size and class, so its admission is replayed.
     owner = template_owner(pod, snapshot)
     if isinstance(owner, Workload) and is_from_template(claim, evidence):
-        yield from (
-            (refusal.name, refusal.clause) for refusal in claim_refusals(owner, pod.name, snapshot)
-        )
+        for refusal in claim_refusals(owner, pod.name, snapshot):
+            yield refusal.name, refusal.clause
     for refusal in ephemeral_claim_refusals(pod, snapshot):
         yield refusal.name, refusal.clause
+
+    # A quota that is used up refuses any claim, even one of which nothing is known.
     for _, quota in sorted(snapshot.all(ResourceQuota).items()):
-        for resource in _OF_ALL_CLAIMS if quota.namespace == pod.namespace else ():
+        if quota.namespace != pod.namespace:
+            continue
+        for resource in _CLAIM_QUOTA_RESOURCES:
             used = quota.status.used.get(resource)
             hard = quota.spec.hard.get(resource)
-            if (
-                used
-                and hard
-                and scheduler_amount(resource, used) >= scheduler_amount(resource, hard)
-            ):
+            if not used or not hard:
+                continue
+            if scheduler_amount(resource, used) >= scheduler_amount(resource, hard):
                 yield quota.name, f"{used} of {hard} {resource} used"
 
 
@@ -204,13 +222,13 @@ class ClaimTerminating(ClaimDiagnosis):
         cause = first_cause(evidence, ClaimBeingDeleted)
         if cause is None:
             return None
-        users = tuple(pod.key for pod in _users(cause.claim, evidence))
+        users = tuple(pod.key for pod in _pods_using_claim(cause.claim, evidence))
         return cls(cause.claim, users, _loses_data(cause.claim, evidence))
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
         for claim in dict.fromkeys(cause.claim for cause in evidence.causes.all(ClaimBeingDeleted)):
-            if users := _users(claim, evidence):
+            if users := _pods_using_claim(claim, evidence):
                 names = join_names([f"{pod.key} on {pod.spec.node_name}" for pod in users])
                 yield make_remark(
                     "deleted-claim-in-use",
@@ -224,11 +242,9 @@ class ClaimTerminating(ClaimDiagnosis):
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         if self.users:
             finished = "finished " if self.all_finished(evidence) else ""
-            keep = inflect(len(self.users), "keeps", "keep")
-            text = (
-                f"{finished}{self.user_names(evidence)}, which {keep} the deletion from finishing"
-            )
-            yield Row(Label.USED_BY, text)
+            pods = self.user_names(evidence)
+            verb = inflect(len(self.users), "keeps", "keep")
+            yield Row(Label.USED_BY, f"{finished}{pods}, which {verb} the deletion from finishing")
         else:
             yield Row(Label.USED_BY, "no pod on a node")
         if self.data_lost:
@@ -241,31 +257,37 @@ class ClaimTerminating(ClaimDiagnosis):
         return finalizer_needs(self.item(evidence), evidence)
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
-        return (
-            waiting_outlook("the claim is gone")
-            if is_from_template(self.claim, evidence)
-            else STAYS
-        )
+        # A StatefulSet creates its claim again. Any other claim has to be created by a person.
+        if is_from_template(self.claim, evidence):
+            return waiting_outlook("the claim is gone")
+        return STAYS
 
     def user_names(self, evidence: Evidence) -> str:
+        """Describe the pods that use the claim, in words such as "pod db-0"."""
         return noun_and_names("pod", [evidence.name(key) for key in self.users])
 
     def all_finished(self, evidence: Evidence) -> bool:
+        """Return whether some pods use the claim, and all of them have succeeded or failed."""
         pods = evidence.snapshot.all(Pod)
         return bool(self.users) and all(pods[key].terminal for key in self.users)
 
 
-def _users(claim: str, evidence: Evidence) -> list[Pod]:
-    """Return what blocks the claim's deletion: scheduled pods that use it, even finished."""
-    return [
-        pod
-        for pod in evidence.snapshot.all(Pod).values()
-        if pod.namespace == evidence.pod.namespace and pod.spec.node_name
-        if claim in dict(claims_of(pod, evidence.snapshot))
-    ]
+def _pods_using_claim(claim: str, evidence: Evidence) -> list[Pod]:
+    """Return the pods that block the deletion of a claim ("namespace/name").
+
+    These are all pods that use the claim and have a node, even finished ones.
+    """
+    users = []
+    for pod in evidence.snapshot.all(Pod).values():
+        if pod.namespace != evidence.pod.namespace or not pod.spec.node_name:
+            continue
+        if claim in dict(claims_of(pod, evidence.snapshot)):
+            users.append(pod)
+    return users
 
 
 def _loses_data(claim: str, evidence: Evidence) -> bool:
+    """Return whether deleting a claim ("namespace/name") deletes its volume too."""
     volume = volume_of(claim, evidence.snapshot)
     return volume is not None and volume.spec.persistent_volume_reclaim_policy == "Delete"
 
@@ -296,7 +318,8 @@ class ForeignClaim(ClaimDiagnosis):
         yield from next_obstacle_rows(evidence)
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
-        return None if self.owner else STAYS  # the claim goes when its owner does
+        # A claim with an owner is garbage-collected once that is deleted, so the outlook is open.
+        return None if self.owner else STAYS
 
 
 class VolumeLost(ClaimDiagnosis):
@@ -317,6 +340,7 @@ class VolumeLost(ClaimDiagnosis):
         cause = first_cause(evidence, ClaimLost, BoundVolumeMissing, VolumeNotFound)
         if not isinstance(cause, ClaimLost | BoundVolumeMissing | VolumeNotFound):
             return None
+        # An unbound claim may name a missing volume in spec.volumeName, but it has lost nothing.
         unbound = (key_of(claim) for claim in unbound_claims(evidence))
         return None if cause.claim in unbound else cls(cause.claim, cause.volume)
 
@@ -327,6 +351,7 @@ class VolumeLost(ClaimDiagnosis):
         yield from next_obstacle_rows(evidence)
 
     def exists(self, evidence: Evidence) -> bool:
+        """Return whether the PersistentVolume still exists."""
         return evidence.snapshot.get(PersistentVolume, self.volume) is not None
 
 
@@ -345,7 +370,8 @@ class ClaimNeedsScheduler(ClaimDiagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        for claim, storage_class in _unbound(evidence):
+        for claim, storage_class in _claims_awaiting_scheduler(evidence):
+            # With a selected node, the provisioner goes ahead without the scheduler.
             if SELECTED_NODE not in claim.metadata.annotations and not evidence.pod.terminating:
                 return cls(key_of(claim), storage_class.name)
         return None
@@ -356,7 +382,7 @@ class ClaimNeedsScheduler(ClaimDiagnosis):
         placement = evidence.placement
         if placement is None or placement.volumes or pod.status.phase != "Pending":
             return
-        unbound = list(_unbound(evidence))
+        unbound = list(_claims_awaiting_scheduler(evidence))
         for claim, storage_class in unbound:
             yield make_remark(
                 "node-named-by-hand",
@@ -377,14 +403,19 @@ class ClaimNeedsScheduler(ClaimDiagnosis):
         return f"cannot start on {evidence.pod.spec.node_name}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        mode = f"StorageClass {self.storage_class} is WaitForFirstConsumer"
-        yield Row(Label.NEEDS, f"a node that the scheduler chooses, as {mode}")
+        yield Row(
+            Label.NEEDS,
+            "a node that the scheduler chooses, "
+            f"as StorageClass {self.storage_class} is WaitForFirstConsumer",
+        )
         yield Row(
             Label.FOUND, f"nodeName: {evidence.pod.spec.node_name}, which bypasses the scheduler"
         )
 
 
-def _unbound(evidence: Evidence) -> Iterator[tuple[PersistentVolumeClaim, StorageClass]]:
+def _claims_awaiting_scheduler(
+    evidence: Evidence,
+) -> Iterator[tuple[PersistentVolumeClaim, StorageClass]]:
     """Yield the unbound WaitForFirstConsumer claims of a Pending pod that has a node."""
     pod = evidence.pod
     snapshot = evidence.snapshot

@@ -1,4 +1,9 @@
-"""The diagnoses for a workload whose pod is bound to a node that does not respond."""
+"""The diagnoses for a workload whose pods are on a node that does not respond.
+
+Such pods are not Pending, but they are down, and they may keep their replacements from being
+created. The *subject* is the object that the user asks about: a workload, or the node itself. Each
+diagnosis class recognizes one problem of the subject, and words the answer.
+"""
 
 from collections.abc import Iterator
 from typing import Self
@@ -47,21 +52,27 @@ class HeldByDeadNode(WorkloadDiagnosis):
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         subject = subject_of(evidence)
-        if not isinstance(subject.item, Workload | Node):
-            return None
         item = subject.item
-        is_missed = isinstance(item, Workload) and subject.state.missing and not item.one_per_node
-        held = [
-            pod
-            for pod in on_dead_nodes(subject.pods, evidence.snapshot)
-            if workload_kind(pod.metadata.controller).has_ordinals
-            or (is_missed and pod.terminating)
-        ]
-        node = min((pod.spec.node_name for pod in held), default="")
-        return cls(node, tuple(p.key for p in held if p.spec.node_name == node)) if held else None
+        if not isinstance(item, Workload | Node):
+            return None
+        lacks_replicas = (
+            isinstance(item, Workload) and subject.state.missing and not item.one_per_node
+        )
+        stuck_pods = []
+        for pod in on_dead_nodes(subject.pods, evidence.snapshot):
+            # A StatefulSet always waits until the old pod is gone. Another workload seems to wait
+            # only if it lacks replicas while the old pod is terminating.
+            has_identity = workload_kind(pod.metadata.controller).has_ordinals
+            if has_identity or (lacks_replicas and pod.terminating):
+                stuck_pods.append(pod)
+        if not stuck_pods:
+            return None
+        node = min(pod.spec.node_name for pod in stuck_pods)
+        return cls(node, tuple(pod.key for pod in stuck_pods if pod.spec.node_name == node))
 
     @property
     def nodes(self) -> tuple[str, ...]:
+        """The dead node as a tuple, in the same form as `PodsOnDeadNode.nodes`."""
         return (self.node,)
 
     def _pods(self, evidence: Evidence) -> list[Pod]:
@@ -89,23 +100,29 @@ class HeldByDeadNode(WorkloadDiagnosis):
         )
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        owners = list(dict.fromkeys(map(evidence.workload_of, self._pods(evidence))))
-        creates = (
-            f"{join_few_names(owners)} {inflect(len(owners), 'creates', 'create')} no replacement"
+        pods = self._pods(evidence)
+        workloads = list(dict.fromkeys(map(evidence.workload_of, pods)))
+        verb = inflect(len(workloads), "creates", "create")
+        yield Row(
+            Label.WHY,
+            f"{join_few_names(workloads)} {verb} no replacement "
+            "until a kubelet confirms that the pod has stopped",
         )
-        yield Row(Label.WHY, f"{creates} until a kubelet confirms that the pod has stopped")
-        others = [node for name, node in evidence.cluster.nodes.items() if name != self.node]
-        for pod in self._pods(evidence)[:1]:
-            for claim, volume in bound_volumes(pod, evidence.snapshot):
-                terms = volume_node_affinity(volume)
-                if terms and not any(
-                    satisfies_volume_affinity(terms, node.labels) for node in others
-                ):
-                    volume_name = f"the volume of claim {evidence.name(claim)}"
-                    yield Row(
-                        Label.THEN, f"a replacement needs a new node that reaches {volume_name}"
-                    )
-                    return
+        if not pods:
+            return
+        # Warn if the first pod's replacement would fit no other node because of a volume.
+        other_nodes = [node for name, node in evidence.cluster.nodes.items() if name != self.node]
+        for claim, volume in bound_volumes(pods[0], evidence.snapshot):
+            terms = volume_node_affinity(volume)
+            if terms and not any(
+                satisfies_volume_affinity(terms, node.labels) for node in other_nodes
+            ):
+                yield Row(
+                    Label.THEN,
+                    "a replacement needs a new node that reaches "
+                    f"the volume of claim {evidence.name(claim)}",
+                )
+                return
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
         return waiting_outlook(f"{self.node} responds again")
@@ -126,7 +143,8 @@ class PodsOnDeadNode(WorkloadDiagnosis):
         dead = DeadNodes.among(active_pods(subject.pods), evidence.snapshot)
         if dead is None or not isinstance(subject.item, PodOwner):
             return None
-        # New pods that fail on other nodes hold up a rollout, whatever becomes of this node.
+        # Pods that fail on healthy nodes hold up the workload, whatever becomes of the dead node.
+        # `PodsNotReady` is the better diagnosis then.
         unready = PodsNotReady.recognize(evidence)
         if unready and unready.is_finding(evidence) and set(unready.pods) - set(dead.pods):
             return None
@@ -145,6 +163,6 @@ class PodsOnDeadNode(WorkloadDiagnosis):
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         yield Row(Label.FOUND, f"{evidence.names(self.pods)} on {join_few_names(self.nodes)}")
         pods = subject_of(evidence).pods
-        ready = sum(pod.ready and pod.key not in self.pods for pod in active_pods(pods))
-        yield Row(Label.FOUND, f"{format_count(ready, 'Ready pod')} on other nodes")
+        ready_count = sum(pod.ready and pod.key not in self.pods for pod in active_pods(pods))
+        yield Row(Label.FOUND, f"{format_count(ready_count, 'Ready pod')} on other nodes")
         yield eviction_row(evidence.snapshot.all(Pod)[self.pods[0]], evidence)

@@ -1,4 +1,9 @@
-"""The diagnoses for a workload whose pods a webhook or an admission policy denies."""
+"""The diagnoses for a workload whose pods a webhook or an admission policy denies.
+
+kschedx does not evaluate such policies. It goes by the error that the workload's controller has
+recorded in a condition or an event. The base class `Refused` recognizes that error by a diagnosis's
+`code`, and stores the name of the webhook or policy in `name`.
+"""
 
 import re
 from typing import Final, Self
@@ -6,7 +11,7 @@ from typing import Final, Self
 from kschedx.diagnosis.explain.diagnoses.workloads.refusals import Refused
 from kschedx.diagnosis.explain.evidence import Evidence
 
-_POLICY_NAMES: Final = (
+_POLICY_NAME_PATTERNS: Final = (
     r"blocked due to the following policies:?\s+([a-z0-9.-]{1,253}):",  # Kyverno
     r"denied the request: \[(?:denied by )?([a-z0-9.-]{1,253})\] ",  # Gatekeeper
 )
@@ -20,9 +25,12 @@ class Denied(Refused):
 
     @property
     def rule(self) -> str:
-        return f"the rule of {self.kind.it(self.name)}"
+        """The violated rule in words, which name the webhook or policy that denies the pods."""
+        denying_object = self.kind.it(self.name)
+        return f"the rule of {denying_object}"
 
     def message(self, evidence: Evidence) -> str:
+        """Return the denial as the controller has recorded it, or "" if there is no record."""
         report = self.refusal(evidence).report
         return report.text if report else ""
 
@@ -37,10 +45,13 @@ class WebhookDenies(Denied):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        if (found := super().recognize(evidence)) is None:
+        denial = super().recognize(evidence)
+        if denial is None:
             return None
-        matches = (re.search(pattern, found.message(evidence)) for pattern in _POLICY_NAMES)
-        return cls(found.name, next((match[1] for match in matches if match), ""))
+        for pattern in _POLICY_NAME_PATTERNS:
+            if match := re.search(pattern, denial.message(evidence)):
+                return cls(denial.name, policy=match[1])
+        return cls(denial.name, policy="")
 
     @property
     def rule(self) -> str:

@@ -1,4 +1,10 @@
-"""The diagnoses for a workload whose pods the API server refuses to create."""
+"""The diagnoses for a workload whose pods the API server refuses to create.
+
+Such a workload has no Pending pod to look at: for example, a ResourceQuota is full. kschedx learns
+of a refusal in two ways. It *replays* the API server's admission checks on the pod template, and it
+reads the error that the controller has *recorded* in a condition or an event. Most classes here
+need little more than a `code`, by which their base class `Refused` picks the matching refusal.
+"""
 
 from collections.abc import Iterable, Iterator
 from typing import ClassVar, Self
@@ -43,51 +49,59 @@ from kschedx.model.snapshot.admission.pod_security import ENFORCE, violations_in
 
 
 def recorded_refusal(evidence: Evidence) -> Reported | None:
-    """Return the API server's refusal as the controller has recorded it."""
-    return next(
-        filter(None, (refused.report for refused in subject_of(evidence).state.not_created)), None
-    )
+    """Return the API server's refusal as the controller has recorded it; None without a record."""
+    for cause in subject_of(evidence).state.not_created:
+        if cause.report:
+            return cause.report
+    return None
 
 
 def demands(evidence: Evidence) -> bool:
-    """Return whether the recorded refusal demands requests or limits."""
+    """Return whether the recorded refusal says that a quota requires requests or limits."""
     recorded = recorded_refusal(evidence)
     return recorded is not None and demands_amounts(recorded)
 
 
 class Refused(WorkloadDiagnosis):
-    """Base class of the refusals. kschedx replays some, and reads others from the record."""
+    """Base class of the diagnoses for a refusal, whether it is replayed or only recorded."""
 
     is_fault = True
     remedy: ClassVar[str]
-    """The advice, in which {it} is the object that refuses, and {them} is what is refused."""
+    """A template of the advice for the user. `fill` replaces its placeholders."""
     look_for: ClassVar[str] = "its limits and defaults"
-    """What to look for in the output of `check`."""
+    """What the user should look for when running `kubectl describe` on the refusing object."""
 
     name: str
     """The object that refuses the pods or is missing; empty if it is not known."""
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        replayed = cause_of(evidence, cls.code)
+        refusal = cause_of(evidence, cls.code)
         recorded = recorded_refusal(evidence)
-        if replayed is None and recorded is not None:
-            replayed = refusal_in(recorded)
-        return cls(replayed.name) if replayed is not None and replayed.code == cls.code else None
+        if refusal is None and recorded is not None:
+            refusal = refusal_in(recorded)
+        if refusal is None or refusal.code != cls.code:
+            return None
+        return cls(refusal.name)
 
     @property
     def kind(self) -> RefusalKind:
+        """The wording for this kind of refusal, or else the wording for any recorded error."""
         return KINDS.get(self.code, KINDS[RECORDED])
 
     def fill(self, text: str, evidence: Evidence) -> str:
-        subject = subject_of(evidence)
-        them = (
-            "them" if subject.state.missing > 1 and not self.holds_rollout(evidence) else "new pods"
-        )
-        return text.format(
-            it=self.kind.it(self.name),
-            them="its new ReplicaSet" if cause_of(evidence, NO_REPLICA_SET) else them,
-        )
+        """Replace the placeholders in a template such as "{it} forbids {them}".
+
+        {it} is the object that refuses, such as "ResourceQuota team", and {them} is what is
+        refused.
+        """
+        if cause_of(evidence, NO_REPLICA_SET):
+            refused = "its new ReplicaSet"
+        elif subject_of(evidence).state.missing > 1 and not self.holds_rollout(evidence):
+            refused = "them"  # the headline has just mentioned the missing pods
+        else:
+            refused = "new pods"
+        return text.format(it=self.kind.it(self.name), them=refused)
 
     def refusal(self, evidence: Evidence) -> CreationRefusal:
         """Return the replayed refusal, or else the one that the controller reports."""
@@ -101,8 +115,10 @@ class Refused(WorkloadDiagnosis):
     def lacks(self, missing: int, wanted: int) -> str:
         if missing >= wanted:
             return f"cannot create {inflect(wanted, 'its only pod', f'its {wanted} pods')}"
-        other = inflect(missing, "one", str(missing))
-        return f"has {wanted - missing} of {wanted} pods, and cannot create the other {other}"
+        missing_text = inflect(missing, "one", str(missing))
+        return (
+            f"has {wanted - missing} of {wanted} pods, and cannot create the other {missing_text}"
+        )
 
     def reason(self, evidence: Evidence) -> str:
         refusal = self.refusal(evidence)
@@ -119,8 +135,8 @@ class Refused(WorkloadDiagnosis):
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         yield from self.refusal_rows(evidence)
         if self.holds_rollout(evidence):
-            old = format_count(subject_of(evidence).state.existing, "pod")
-            text = f"needs a new pod first, and keeps its {old} until then"
+            old_pods = format_count(subject_of(evidence).state.existing, "pod")
+            text = f"needs a new pod first, and keeps its {old_pods} until then"
             # Only against a quota would it help to stop an old pod first.
             is_quota = isinstance(self.refusal(evidence), QuotaRefusal)
             yield Row(Label.STRATEGY, text, is_detail=not is_quota)
@@ -136,19 +152,20 @@ class NamespaceTerminating(Refused):
     helps = "Remove what holds the namespace, and then create it and the workload again."
 
     def state(self, evidence: Evidence) -> str:
-        is_asked = isinstance(subject_of(evidence).item, Namespace)
-        return "is Terminating" if is_asked else super().state(evidence)
+        is_about_namespace = isinstance(subject_of(evidence).item, Namespace)
+        return "is Terminating" if is_about_namespace else super().state(evidence)
 
     def is_finding(self, evidence: Evidence) -> bool:
         item = subject_of(evidence).item
         age = age_of(item.metadata.deletion_timestamp, evidence.cluster.calendar)
+        # A namespace that was deleted only minutes ago may simply not be gone yet.
         return not isinstance(item, Namespace) or age is None or age > RETRY_SECONDS
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         if item := finalized_objects(evidence.snapshot).get(self.name):
             name = object_name(item, self.name)
-            held = join_few_names(item.metadata.finalizers)
-            yield Row(Label.FOUND, f"{name} holds the namespace with the finalizer {held}")
+            finalizers = join_few_names(item.metadata.finalizers)
+            yield Row(Label.FOUND, f"{name} holds the namespace with the finalizer {finalizers}")
 
     def needs(self, evidence: Evidence) -> Iterable[Need]:
         item = finalized_objects(evidence.snapshot).get(self.name)
@@ -166,7 +183,7 @@ class ObjectMissing(Refused):
     remedy = "Create {it}, or correct its name in the pod template"
 
     def refusal_rows(self, evidence: Evidence) -> Iterable[Row]:
-        # The headline has all that the message says.
+        # The controller's message would only repeat the headline, so it is not quoted.
         return class_rows(self.refusal(evidence), evidence.snapshot)
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
@@ -222,6 +239,7 @@ class WebhookFails(Refused):
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
         recorded = recorded_refusal(evidence)
+        # The error may name the webhook's Service, in the form "name.namespace".
         for meaning in (Meaning.SERVICE, Meaning.NO_ENDPOINTS):
             if recorded and (phrase := recorded.phrase(meaning)) and phrase.names:
                 name, _, namespace = phrase.names[0].partition(".")
@@ -234,17 +252,23 @@ class WebhookFails(Refused):
     def refusal_rows(self, evidence: Evidence) -> Iterator[Row]:
         yield from super().refusal_rows(evidence)
         snapshot = evidence.snapshot
-        for item, webhook in webhooks_named(self.name, snapshot)[:1]:
-            names = set(selected_namespaces(webhook, snapshot)) - {evidence.pod.namespace}
-            if others := sorted(names):
-                also = f"also selects {inflect(len(others), 'namespace', 'namespaces')}"
-                yield Row(
-                    Label.FOUND, f"{item.kind_name} {item.name} {also} {join_few_names(others)}"
-                )
+        webhooks = webhooks_named(self.name, snapshot)
+        if not webhooks:
+            return
+        # Show how far the failure reaches beyond this workload's namespace.
+        configuration, webhook = webhooks[0]
+        other_namespaces = set(selected_namespaces(webhook, snapshot)) - {evidence.pod.namespace}
+        if other_namespaces:
+            noun = inflect(len(other_namespaces), "namespace", "namespaces")
+            yield Row(
+                Label.FOUND,
+                f"{configuration.kind_name} {configuration.name} "
+                f"also selects {noun} {join_few_names(sorted(other_namespaces))}",
+            )
 
 
 def enforced_level(evidence: Evidence) -> str:
-    """Return the Pod Security level that the pod's namespace enforces."""
+    """Return the Pod Security level that the pod's namespace enforces, or "" if none is known."""
     namespace = evidence.snapshot.get(Namespace, evidence.pod.namespace)
     return namespace.metadata.labels.get(ENFORCE, "") if namespace is not None else ""
 
@@ -301,41 +325,56 @@ class QuotaExceeded(Refused):
         return super().reason(evidence)
 
     def refusal_rows(self, evidence: Evidence) -> Iterator[Row]:
-        first = self.refusal(evidence)
+        first_refusal = self.refusal(evidence)
         state = subject_of(evidence).state
-        if not isinstance(first, QuotaRefusal):
+        if not isinstance(first_refusal, QuotaRefusal):  # only recorded, and not replayed
             yield from super().refusal_rows(evidence)
             return
-        count = 1 if self.holds_rollout(evidence) else state.missing - unseen_pods(evidence)
+        # A stuck rollout needs room for just one more pod to go on.
+        pods_needed = 1 if self.holds_rollout(evidence) else state.missing - unseen_pods(evidence)
         for refusal in state.not_created:
-            if isinstance(refusal, QuotaRefusal) and refusal.quota == first.quota:
-                yield from (*refusal_rows(refusal, count), *_default_rows(refusal, evidence))
+            if isinstance(refusal, QuotaRefusal) and refusal.quota == first_refusal.quota:
+                yield from refusal_rows(refusal, pods_needed)
+                yield from _default_request_rows(refusal, evidence)
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
         refusal = self.refusal(evidence)
         if not isinstance(refusal, QuotaRefusal) or refusal.is_miscounted:
             return None
         pods = pods_in_namespace(evidence.snapshot, evidence.pod.namespace)
-        may_pass = 0 < refusal.need <= refusal.hard and any(map(_ends_by_itself, pods))
-        return waiting_outlook("other pods of the namespace end") if may_pass else STAYS
+        # `need` is 0 if the pod omits a request or limit that the quota requires.
+        fits_empty_quota = 0 < refusal.need <= refusal.hard
+        if fits_empty_quota and any(map(_ends_by_itself, pods)):
+            return waiting_outlook("other pods of the namespace end")
+        return STAYS
 
 
 def _ends_by_itself(pod: Pod) -> bool:
+    """Return whether the pod will release its quota: it is terminating, or a started job."""
     is_job = workload_kind(pod.metadata.controller).runs_to_completion
     return not pod.terminal and (pod.terminating or (is_job and not pod.pending))
 
 
-def _default_rows(refusal: QuotaRefusal, evidence: Evidence) -> Iterator[Row]:
+def _default_request_rows(refusal: QuotaRefusal, evidence: Evidence) -> Iterator[Row]:
     """Yield a row if the refused request is the default of a LimitRange."""
-    name = counted_resource(refusal.resource)
-    ranges = evidence.snapshot.all(LimitRange).values()
-    written = (container.resources for container in evidence.pod.spec.containers)
-    is_request = refusal.need and refusal.resource in (name, f"requests.{name}")
-    if is_request and any(name not in {*each.requests, *each.limits} for each in written):
-        for item in (each for each in ranges if each.namespace == evidence.pod.namespace):
-            if any(name in {*limit.default_request, *limit.default} for limit in item.spec.limits):
-                text = f"a container sets no {name} request, so LimitRange {item.name} sets it"
-                yield Row(Label.NEEDS, text)
+    resource = counted_resource(refusal.resource)
+    limit_ranges = evidence.snapshot.all(LimitRange).values()
+    is_request = refusal.need and refusal.resource in (resource, f"requests.{resource}")
+    if not is_request:
+        return
+    # A container with a limit and no request gets that limit as its request, and no default.
+    settings = (container.resources for container in evidence.pod.spec.containers)
+    if all(resource in {*setting.requests, *setting.limits} for setting in settings):
+        return
+    for limit_range in limit_ranges:
+        if limit_range.namespace != evidence.pod.namespace:
+            continue
+        limits = limit_range.spec.limits
+        if any(resource in {*limit.default_request, *limit.default} for limit in limits):
+            yield Row(
+                Label.NEEDS,
+                f"a container sets no {resource} request, so LimitRange {limit_range.name} sets it",
+            )
 
 
 class RefusalNotRead(WorkloadDiagnosis):
@@ -353,8 +392,8 @@ class RefusalNotRead(WorkloadDiagnosis):
     def recognize(cls, evidence: Evidence) -> Self | None:
         recorded = recorded_refusal(evidence)
         item = subject_of(evidence).item
-        is_unread = recorded and not recorded.text and evidence.snapshot.unknown_fields_of(item)
-        return cls() if is_unread else None
+        lacks_message = recorded and not recorded.text and evidence.snapshot.unknown_fields_of(item)
+        return cls() if lacks_message else None
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         if recorded := recorded_refusal(evidence):
@@ -399,11 +438,12 @@ class RefusalEnded(WorkloadDiagnosis):
         return None if cause_of(evidence, cls.code) is None else cls()
 
     def is_finding(self, evidence: Evidence) -> bool:
-        return True  # pods are missing for minutes, as if they were Pending
+        return True  # it passes by itself, but pods are missing for minutes until then
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         if replayed := cause_of(evidence, self.code):
             yield Row(Label.FOUND, replayed.message)
+        # After failures, a controller pauses for up to 1000 seconds, which is about 17 minutes.
         text = "if the refusal ended more than 17m ago, check kube-controller-manager"
         yield Row(Label.UNSURE, text)
 

@@ -1,7 +1,13 @@
-"""The diagnoses for a workload or another object whose pods are not refused."""
+"""The base class of workload diagnoses, and the diagnoses that involve no refused pod.
+
+A user may ask about a workload that has no Pending pod, for example a Deployment whose new pods
+crash, or a suspended Job. The object in question is the *subject*. It may also be a node, a claim
+or a PodDisruptionBudget. Each diagnosis class recognizes one condition of the subject, and words
+the headline from its `state` ("is stuck in its rollout") and its `reason` ("2 new pods keep
+crashing"). table.py has the order in which the classes are tried.
+"""
 
 from collections.abc import Iterator
-from itertools import islice
 from typing import Final, Self
 
 from kschedx.base.words import format_count, inflect
@@ -35,39 +41,44 @@ from kschedx.model.cluster.placement import RequiredNodeAffinity
 from kschedx.model.cluster.pod_creation import NotCreated
 from kschedx.model.snapshot.unknown_fields import REPLICAS
 
-_PROGRESS_SECONDS: Final = 600
+_PROGRESS_DEADLINE_SECONDS: Final = 600
 """The default of progressDeadlineSeconds: a pod has that long to become Ready."""
 
 
 def subject_of(evidence: Evidence) -> Subject:
-    """Return the workload or other object to explain. Call it only for such evidence."""
+    """Return the workload or other object to explain. The evidence must have a subject."""
     assert evidence.subject is not None
     return evidence.subject
 
 
 def cause_of(evidence: Evidence, code: str) -> NotCreated | None:
-    """Return the subject's reason for not creating pods that has this code."""
-    return next(
-        (refused for refused in subject_of(evidence).state.not_created if refused.code == code),
-        None,
-    )
+    """Return the reason with this code why the subject's pods are not created, or None."""
+    causes = subject_of(evidence).state.not_created
+    return next((cause for cause in causes if cause.code == code), None)
 
 
 def _has_own_pods(item: Object) -> bool:
+    """Return whether the object is of a kind that creates pods, unlike a node or a claim."""
     return isinstance(item, Workload | CronJob | OtherObject)
 
 
 def unseen_pods(evidence: Evidence) -> int:
-    """Return how many pods the workload's status counts that an input without all pods lacks."""
-    status = getattr(subject_of(evidence).item, "status", None)
+    """Return how many pods the workload's status counts beyond those in the input.
+
+    The result is 0 unless the input is known to have only some of the cluster's pods.
+    """
+    subject = subject_of(evidence)
+    status = getattr(subject.item, "status", None)
+    # A DaemonSet has currentNumberScheduled instead of replicas.
     counted: int = getattr(status, "replicas", 0) or getattr(status, "current_number_scheduled", 0)
-    missing = max(0, counted - subject_of(evidence).state.existing)
-    return missing if evidence.snapshot.lacks_pods else 0
+    unseen = max(0, counted - subject.state.existing)
+    return unseen if evidence.snapshot.lacks_pods else 0
 
 
-def _is_old(pod: Pod, evidence: Evidence) -> bool:
+def _is_past_deadline(pod: Pod, evidence: Evidence) -> bool:
+    """Return whether the pod has had enough time to become Ready. True if its age is unknown."""
     age = age_of(pod.metadata.creation_timestamp, evidence.cluster.calendar)
-    return age is None or age > _PROGRESS_SECONDS
+    return age is None or age > _PROGRESS_DEADLINE_SECONDS
 
 
 class WorkloadDiagnosis(Diagnosis):
@@ -77,39 +88,46 @@ class WorkloadDiagnosis(Diagnosis):
     """
 
     def is_finding(self, evidence: Evidence) -> bool:
-        """Return whether something is wrong that is not on purpose, and does not pass by itself."""
+        """Return whether this is a problem to report, rather than an intended or passing state."""
         return self.is_fault
 
     def holds_rollout(self, evidence: Evidence) -> bool:
-        """Return whether a faulty workload has its replicas, and lacks only its rollout's surge."""
+        """Return whether the fault blocks only the additional pods of a rollout.
+
+        The workload then still has as many pods as its spec asks for.
+        """
         item = subject_of(evidence).item
         existing = subject_of(evidence).state.existing + unseen_pods(evidence)
-        is_whole = isinstance(item, Rollable) and 0 < item.desired_pods <= existing
-        return self.is_fault and is_whole
+        has_all_replicas = isinstance(item, Rollable) and 0 < item.desired_pods <= existing
+        return self.is_fault and has_all_replicas
 
     def lacks(self, missing: int, wanted: int) -> str:
-        """Return the `state` of a workload that is short of pods."""
+        """Return the `state` of a workload with too few pods, such as "lacks 2 of its 5 pods"."""
         return f"lacks {inflect(wanted, 'its only pod', f'{missing} of its {wanted} pods')}"
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
         return None
 
     def state(self, evidence: Evidence) -> str:
-        state = subject_of(evidence).state
-        if REPLICAS in evidence.snapshot.unknown_fields_of(subject_of(evidence).item):
+        item = subject_of(evidence).item
+        counts = subject_of(evidence).state
+        if REPLICAS in evidence.snapshot.unknown_fields_of(item):
             return "cannot create pods" if self.is_fault else "was not checked"
         if self.holds_rollout(evidence):
             return "is stuck in its rollout"
-        if (missing := state.missing - unseen_pods(evidence)) > 0:
-            item = subject_of(evidence).item  # the surge of a rollout is no replica
-            surge = state.wanted - item.desired_pods if isinstance(item, Rollable) else 0
-            surge = surge if 0 < surge < missing else 0
-            return self.lacks(missing - surge, state.wanted - surge)
-        if state.missing:
+        missing = counts.missing - unseen_pods(evidence)
+        if missing > 0:
+            # `wanted` includes the surge pods of a rollout. Leave them out of both numbers, unless
+            # nothing else is missing.
+            surge = counts.wanted - item.desired_pods if isinstance(item, Rollable) else 0
+            if 0 < surge < missing:
+                return self.lacks(missing - surge, counts.wanted - surge)
+            return self.lacks(missing, counts.wanted)
+        if counts.missing:  # the pods exist, but are not in the input
             return f"has {format_count(unseen_pods(evidence), 'unchecked pod')}"
-        if state.pending:
-            return f"has {format_count(state.pending, 'Pending pod')}"
-        return "has no Pending pod" if state.existing else "has no pods"
+        if counts.pending:
+            return f"has {format_count(counts.pending, 'Pending pod')}"
+        return "has no Pending pod" if counts.existing else "has no pods"
 
 
 class Suspended(WorkloadDiagnosis):
@@ -152,13 +170,18 @@ class SelectsNoNode(WorkloadDiagnosis):
         subject = subject_of(evidence)
         if not isinstance(subject.item, DaemonSet) or subject.state.existing:
             return None
-        found = nearest_node(subject.item, evidence.cluster)
-        return None if found is None else cls(*found)
+        nearest = nearest_node(subject.item, evidence.cluster)
+        if nearest is None:
+            return None
+        node, label = nearest
+        return cls(node, label)
 
     def is_finding(self, evidence: Evidence) -> bool:
+        # A DaemonSet may well be meant for nodes that the cluster does not have now.
         return bool(misspelled_selector(subject_of(evidence).item, evidence.cluster))
 
     def why(self, evidence: Evidence) -> tuple[str, str]:
+        """Return why the DaemonSet excludes the closest node, and what would change that."""
         item = subject_of(evidence).item
         assert isinstance(item, DaemonSet)
         return why_excluded(item, evidence.cluster.nodes[self.node]) or ("", "")
@@ -169,12 +192,14 @@ class SelectsNoNode(WorkloadDiagnosis):
         return "no node has the labels that it selects"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        yield Row(Label.FOUND, f"it {self.why(evidence)[0]}")
+        exclusion, _ = self.why(evidence)
+        yield Row(Label.FOUND, f"it {exclusion}")
         if not self.is_finding(evidence):
             yield Row(Label.UNSURE, "it may be meant for nodes that the cluster does not have now")
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
         is_absent = self.label not in evidence.cluster.nodes[self.node].labels
+        # An agent in the cluster may be meant to set the label.
         if is_absent and is_set_by_a_product(self.label):
             yield Need(NeedKind.LABEL, self.label, (self.node,), certain=False)
 
@@ -226,13 +251,18 @@ class JobsPileUp(WorkloadDiagnosis):
         item = subject_of(evidence).item
         if not isinstance(item, CronJob):
             return None
-        forbids = item.spec.concurrency_policy == "Forbid"
-        jobs = set()
+        skips_runs = item.spec.concurrency_policy == "Forbid"
+        stuck_jobs = set()
         for pod in progress.active_pods(subject_of(evidence).pods):
-            lasts = not pod.spec.node_name or _is_old(pod, evidence)
-            if pod.metadata.controller and lasts and (pod.pending or forbids):
-                jobs.add(pod.metadata.controller.name)
-        return cls(tuple(sorted(jobs)), forbids) if len(jobs) > (not forbids) else None
+            is_lasting = not pod.spec.node_name or _is_past_deadline(pod, evidence)
+            # With Forbid, even a Job that runs keeps the later runs from starting.
+            if pod.metadata.controller and is_lasting and (pod.pending or skips_runs):
+                stuck_jobs.add(pod.metadata.controller.name)
+        # Without Forbid, a single waiting Job is no pile yet.
+        min_jobs = 1 if skips_runs else 2
+        if len(stuck_jobs) < min_jobs:
+            return None
+        return cls(tuple(sorted(stuck_jobs)), skips_runs)
 
     def reason(self, evidence: Evidence) -> str:
         if self.skips_runs:
@@ -254,22 +284,31 @@ class PodsNotReady(WorkloadDiagnosis):
     def recognize(cls, evidence: Evidence) -> Self | None:
         item = subject_of(evidence).item
         pods = subject_of(evidence).pods
-        keys = [pod.key for pod in progress.unready(pods)] if _has_own_pods(item) else []
-        old = progress.outdated(item, pods, evidence.snapshot) if keys else set()
-        new = [key for key in keys if old and key not in old]
-        return cls(tuple(new or keys), bool(new)) if keys else None
+        if not _has_own_pods(item):
+            return None
+        unready_keys = [pod.key for pod in progress.unready(pods)]
+        if not unready_keys:
+            return None
+        # While pods of an old revision exist, a rollout is under way. Report its new pods first.
+        old_keys = progress.outdated(item, pods, evidence.snapshot)
+        new_keys = [key for key in unready_keys if key not in old_keys]
+        if old_keys and new_keys:
+            return cls(tuple(new_keys), in_rollout=True)
+        return cls(tuple(unready_keys), in_rollout=False)
 
     def faults(self, evidence: Evidence) -> Iterator[tuple[Pod, Fault]]:
+        """Yield each of the pods that has a known fault, such as crashes, with that fault."""
         pods = (evidence.snapshot.all(Pod)[key] for key in self.pods)
         return ((pod, fault) for pod in pods if (fault := fault_of(pod, evidence.cluster)))
 
     def lasts(self, evidence: Evidence) -> bool:
+        """Return whether a pod crashes, or has a fault and is too old to be merely starting."""
         faults = self.faults(evidence)
-        return any(fault.container or _is_old(pod, evidence) for pod, fault in faults)
+        return any(fault.container or _is_past_deadline(pod, evidence) for pod, fault in faults)
 
     def is_finding(self, evidence: Evidence) -> bool:
-        holds_up = self.in_rollout or subject_of(evidence).state.missing > 0
-        return holds_up and self.lasts(evidence)
+        holds_up_workload = self.in_rollout or subject_of(evidence).state.missing > 0
+        return holds_up_workload and self.lasts(evidence)
 
     def state(self, evidence: Evidence) -> str:
         if not self.in_rollout:
@@ -278,15 +317,18 @@ class PodsNotReady(WorkloadDiagnosis):
 
     def reason(self, evidence: Evidence) -> str:
         count = len(self.pods)
-        pods = "new pod" if self.in_rollout else "pod"
-        crash = all(
+        pods = format_count(count, "new pod" if self.in_rollout else "pod")
+        all_keep_crashing = all(
             fault.container and fault.state != CRASHED_ONCE for _, fault in self.faults(evidence)
         )
-        verbs = ("keeps crashing", "keep crashing") if crash else ("is not Ready", "are not Ready")
-        return f"{format_count(count, pods)} {inflect(count, *verbs)}"
+        if all_keep_crashing:
+            return f"{pods} {inflect(count, 'keeps crashing', 'keep crashing')}"
+        return f"{pods} {inflect(count, 'is not Ready', 'are not Ready')}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        for pod, fault in islice(self.faults(evidence), 1):
+        first_fault = next(self.faults(evidence), None)
+        if first_fault is not None:
+            pod, fault = first_fault
             yield Row.of(Label.FOUND, fault.clause(f"pod {pod.name}"))
 
 
@@ -306,13 +348,16 @@ class WaitsForOldPod(PodsNotReady):
         if not (isinstance(item, Rollable) and item.creates_pods_in_order and item.replaces_pods):
             return None
         unready = progress.unready(pods)
-        old = progress.outdated(item, unready, evidence.snapshot)
-        if not old or any(
-            p.key not in old or (ordinal_of(p) or 0) < item.partition for p in unready
-        ):
+        old_keys = progress.outdated(item, unready, evidence.snapshot)
+        if not old_keys:
             return None
-        found = cls(tuple(sorted(old)), in_rollout=False)
-        return found if found.lasts(evidence) else None
+        for pod in unready:
+            # Deleting would not help a pod that has the new template, or one below the partition,
+            # which is recreated at the old revision.
+            if pod.key not in old_keys or (ordinal_of(pod) or 0) < item.partition:
+                return None
+        diagnosis = cls(tuple(sorted(old_keys)), in_rollout=False)
+        return diagnosis if diagnosis.lasts(evidence) else None
 
     def is_finding(self, evidence: Evidence) -> bool:
         return True
@@ -343,8 +388,10 @@ class WaitsInOrder(PodsNotReady):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        is_held = cause_of(evidence, cls.code) is not None
-        return (super().recognize(evidence) or cls((), in_rollout=False)) if is_held else None
+        if cause_of(evidence, cls.code) is None:
+            return None
+        # The base class finds only pods that have started. The earlier pod may be Pending instead.
+        return super().recognize(evidence) or cls((), in_rollout=False)
 
     def reason(self, evidence: Evidence) -> str:
         cause = cause_of(evidence, self.code)
@@ -367,12 +414,13 @@ class PodNameTaken(WorkloadDiagnosis):
         state = subject_of(evidence).state
         if not isinstance(item, StatefulSet) or not state.missing or not item.metadata.uid:
             return None
-        wanted = range(item.first_ordinal, item.first_ordinal + item.desired_pods)
+        wanted_ordinals = range(item.first_ordinal, item.first_ordinal + item.desired_pods)
         for pod in pods_by_owner(evidence.snapshot).get(Owner.of(item), ()):
             owner = pod.metadata.controller
-            number = ordinal_of(pod)
-            is_earlier = owner is not None and owner.uid not in ("", item.metadata.uid)
-            if is_earlier and number is not None and number in wanted:
+            ordinal = ordinal_of(pod)
+            # The owner has this StatefulSet's name, so another uid means an earlier StatefulSet.
+            has_earlier_owner = owner is not None and owner.uid not in ("", item.metadata.uid)
+            if has_earlier_owner and ordinal is not None and ordinal in wanted_ordinals:
                 return cls(pod.key)
         return None
 
@@ -400,12 +448,12 @@ class RolloutHeld(WorkloadDiagnosis):
         pods = subject_of(evidence).pods
         if not isinstance(item, Rollable) or (item.replaces_pods and not item.partition):
             return None
-        old = len(progress.outdated(item, pods, evidence.snapshot))
-        return cls(old, item.partition) if old else None
+        old_pods = len(progress.outdated(item, pods, evidence.snapshot))
+        return cls(old_pods, item.partition) if old_pods else None
 
     def reason(self, evidence: Evidence) -> str:
-        why = f"its partition {self.partition}" if self.partition else "its strategy OnDelete"
-        return f"{why} keeps {format_count(self.old_pods, 'pod')} at an old revision"
+        setting = f"its partition {self.partition}" if self.partition else "its strategy OnDelete"
+        return f"{setting} keeps {format_count(self.old_pods, 'pod')} at an old revision"
 
 
 class PodsMissing(WorkloadDiagnosis):
@@ -422,15 +470,18 @@ class PodsMissing(WorkloadDiagnosis):
     def is_finding(self, evidence: Evidence) -> bool:
         item = subject_of(evidence).item
         pods = subject_of(evidence).pods
-        idle = progress.idle_seconds(item, pods, evidence.cluster)
-        return idle is None or idle > CONTROLLER_SECONDS or any(map(is_rejected, pods))
+        idle_seconds = progress.idle_seconds(item, pods, evidence.cluster)
+        return (
+            idle_seconds is None or idle_seconds > CONTROLLER_SECONDS or any(map(is_rejected, pods))
+        )
 
     def reason(self, evidence: Evidence) -> str:
         item = subject_of(evidence).item
         pods = subject_of(evidence).pods
-        groups = rejected_pods(pods, evidence.snapshot)
-        rejections = (f"a kubelet rejected them, as {g.message}" for g in groups if not g.leftover)
-        return next(rejections, progress.why_not_replaced(item, pods, evidence.snapshot))
+        for group in rejected_pods(pods, evidence.snapshot):
+            if not group.leftover:  # leftover pods have been replaced, and no longer matter
+                return f"a kubelet rejected them, as {group.message}"
+        return progress.why_not_replaced(item, pods, evidence.snapshot)
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         if not any(map(is_rejected, subject_of(evidence).pods)):
@@ -468,7 +519,8 @@ class WantsNoPods(WorkloadDiagnosis):
             yield from what_was_read(item, evidence.snapshot)
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
-        if not isinstance(item := subject_of(evidence).item, Workload):
+        item = subject_of(evidence).item
+        if not isinstance(item, Workload):
             yield Need(NeedKind.PODS, progress.controller_of(item))
 
 
@@ -495,13 +547,18 @@ class NoPendingPod(WorkloadDiagnosis):
         return cls()
 
     def state(self, evidence: Evidence) -> str:
-        return self._words(evidence)[0]
+        state, _ = self._state_and_reason(evidence)
+        return state
 
     def reason(self, evidence: Evidence) -> str:
-        return self._words(evidence)[1]
+        _, reason = self._state_and_reason(evidence)
+        return reason
 
-    def _words(self, evidence: Evidence) -> tuple[str, str]:
-        """Return the state and the reason. Of a node or a budget, people ask what it allows."""
+    def _state_and_reason(self, evidence: Evidence) -> tuple[str, str]:
+        """Return the state and the reason for the headline.
+
+        For a node or a PodDisruptionBudget, they say what it allows, as that is what people ask.
+        """
         item = subject_of(evidence).item
         pods = subject_of(evidence).pods
         summary = progress.summary_of(item, pods, evidence.cluster)
@@ -515,17 +572,20 @@ class NoPendingPod(WorkloadDiagnosis):
             return f"allows {evictions} now", f"it has {limit}, and covers {covered}"
         if not isinstance(item, Node):
             return "has no Pending pod", summary
-        for held in held_nodes(evidence.snapshot):
-            if held.name == item.name:
-                return "cannot be drained now", f"it is cordoned, and {held.clause}"
+        for held_node in held_nodes(evidence.snapshot):
+            if held_node.name == item.name:
+                return "cannot be drained now", f"it is cordoned, and {held_node.clause}"
         if progress.obstacle_of(item, evidence.cluster):
             return "is closed to ordinary pods", summary
         return "has no Pending pod", summary
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
-        item = subject_of(evidence).item
-        if isinstance(item, Node) and item.lacks_network:
-            yield Need(NeedKind.NETWORK, "", (item.name,))
-        for key in (taint.key for taint in item.spec.taints) if isinstance(item, Node) else ():
-            if is_set_by_a_product(key):
-                yield Need(NeedKind.TAINT, key, (item.name,), certain=False)
+        """For a node, yield what agents should do there: set up the network, or remove a taint."""
+        node = subject_of(evidence).item
+        if not isinstance(node, Node):
+            return
+        if node.lacks_network:
+            yield Need(NeedKind.NETWORK, "", (node.name,))
+        for taint in node.spec.taints:
+            if is_set_by_a_product(taint.key):
+                yield Need(NeedKind.TAINT, taint.key, (node.name,), certain=False)

@@ -1,4 +1,9 @@
-"""The diagnoses of a workload or any other object, in the order in which they are tried."""
+"""The diagnoses of a workload or any other object, in the order in which they are tried.
+
+When the user asks about an object such as a Deployment, the first class whose `recognize` method
+returns a result gives the answer. So a specific problem must come before a general one. The last
+class, `NoPendingPod`, always applies.
+"""
 
 from typing import Final
 
