@@ -1,4 +1,11 @@
-"""The table of effects, and the clauses that sum it up."""
+"""Shows what a change does to the Ready pods of each workload, as a table and in short clauses.
+
+An `Effect` comes from a simulation. It says, for example, that a drain takes a Deployment from 3
+Ready pods down to 1, and that it ends with 2. Its numbers are ranges, because several orders of
+events are simulated. The "subject" is the workload that the change is meant to change, and a
+"bystander" is any other that loses pods. A workload "is short" if it ends with fewer Ready pods,
+and "dips" if it has fewer at any time.
+"""
 
 from collections import Counter
 from collections.abc import Callable, Container, Iterator, Mapping, Sequence
@@ -13,6 +20,7 @@ from kschedx.replay.simulate.events import Disruption
 
 HEADINGS: Final = ("READY PODS", "NOW", "LOWEST", "AT THE END")
 _MAX_LINES: Final = 8
+"""The most workloads that the table shows without --details."""
 _DISRUPTIONS: Final = {
     Disruption.EVICTED: "evicted",
     Disruption.PREEMPTED: "preempted",
@@ -21,20 +29,28 @@ _DISRUPTIONS: Final = {
     Disruption.NODE_LOST: "lost with a node",
 }
 _HARMS: Final[Mapping[tuple[str, str], Callable[[Effect], object]]] = {
-    ("stays down", "stay down"): lambda each: each.is_short and not each.after.max,
-    ("stays short", "stay short"): lambda each: each.is_surely_short,
-    ("may stay short", "may stay short"): lambda each: each.is_short,
-    ("is down for {down}", "are down for up to {down}"): lambda e: e.goes_down and not e.lowest.max,
-    ("may be down for {down}", "may be down for up to {down}"): lambda each: each.goes_down,
-    ("falls below its budget", "fall below their budgets"): lambda each: each.broken_budgets,
-    ("is preempted", "are preempted"): lambda e: (
-        e.disruptions == (Disruption.PREEMPTED,) and e.evicted.min
+    ("stays down", "stay down"): lambda effect: effect.is_short and not effect.after.max,
+    ("stays short", "stay short"): lambda effect: effect.is_surely_short,
+    ("may stay short", "may stay short"): lambda effect: effect.is_short,
+    ("is down for {down}", "are down for up to {down}"): lambda effect: (
+        effect.goes_down and not effect.lowest.max
     ),
-    ("may be preempted", "may be preempted"): lambda e: Disruption.PREEMPTED in e.disruptions,
+    ("may be down for {down}", "may be down for up to {down}"): lambda effect: effect.goes_down,
+    ("falls below its budget", "fall below their budgets"): lambda effect: effect.broken_budgets,
+    ("is preempted", "are preempted"): lambda effect: (
+        effect.disruptions == (Disruption.PREEMPTED,) and effect.evicted.min
+    ),
+    ("may be preempted", "may be preempted"): lambda effect: (
+        Disruption.PREEMPTED in effect.disruptions
+    ),
     ("has another risk", "have another risk"): lambda _: True,
 }
-"""The kinds of harm, in the singular and the plural. A workload has the first that applies."""
-_DIPS: Final = "has fewer Ready pods for {dip}", "have fewer Ready pods for up to {dip}"
+"""The words for each kind of harm, as (singular, plural), with the test for that harm.
+
+A workload counts under the first kind that applies.
+"""
+_DIP_WORDING: Final = "has fewer Ready pods for {dip}", "have fewer Ready pods for up to {dip}"
+"""The words, as (singular, plural), for workloads whose only harm is a temporary dip."""
 
 
 class EffectLine(Record):
@@ -43,7 +59,7 @@ class EffectLine(Record):
     cells: tuple[str, str, str, str]
     """The texts below `HEADINGS`."""
     note: str
-    """What has stopped its pods."""
+    """What has stopped the workload's pods, such as "evicted", or what its risks are."""
     is_serious: bool
     is_detail: bool
 
@@ -61,48 +77,64 @@ class EffectTable(Record):
 
 
 def has_table(effects: Sequence[Effect]) -> bool:
-    """Return whether the short answer has a table. For the subject alone, a sentence does."""
-    return any(each.is_serious and each.is_bystander for each in effects)
+    """Return whether the answer shows the table without --details: if a bystander is harmed.
+
+    For the subject alone, a sentence is enough.
+    """
+    return any(effect.is_serious and effect.is_bystander for effect in effects)
 
 
 def table_of(
     effects: Sequence[Effect], risks: Mapping[Owner, Sequence[str]] | None = None
 ) -> EffectTable:
-    """Return the table. `risks` has the workloads to list, with notes; by default, the harmed ones.
+    """Return the table of effects.
 
-    It is empty if nothing is to be listed, and the change touches only its subject.
+    `risks` has the workloads to show without --details, each with its notes. By default, these are
+    the seriously harmed bystanders. The table is empty if there are no such workloads, and the
+    change touches nothing but a single subject.
     """
     if risks is None:
-        risks = {each.owner: () for each in effects if each.is_serious and each.is_bystander}
-    subjects = [each for each in effects if each.is_subject and each.owner not in risks]
+        risks = {e.owner: () for e in effects if e.is_serious and e.is_bystander}
+    subjects = [effect for effect in effects if effect.is_subject and effect.owner not in risks]
     if not risks and len(effects) == len(subjects) <= 1:
         return EffectTable()
-    listed = [each for each in effects if each.owner in risks]
-    shown = [*listed, *subjects][:_MAX_LINES] if listed else []
-    rest = [each for each in effects if each not in shown]
-    names = Counter(map(_name, effects))
+    at_risk = [effect for effect in effects if effect.owner in risks]
+    shown = [*at_risk, *subjects][:_MAX_LINES] if at_risk else []
+    hidden = [effect for effect in effects if effect not in shown]
+
+    name_counts = Counter(map(_name, effects))
     lines = []
-    for each in (*shown, *rest):
-        needs_kind = names[_name(each)] > 1 or each.workload.kind == BARE_POD
-        name = effect_workload_name(each) if needs_kind else _name(each)
-        cells = name, str(each.before), _cell(each.lowest), _cell(each.after)
-        note = _note(each, risks.get(each.owner, ()))
-        lines.append(EffectLine(cells, note, each.owner in risks, each not in shown))
-    return EffectTable(tuple(lines), tuple(_counted(rest, risks)) if shown else ())
+    for effect in (*shown, *hidden):
+        needs_kind = name_counts[_name(effect)] > 1 or effect.workload.kind == BARE_POD
+        name = effect_workload_name(effect) if needs_kind else _name(effect)
+        line = EffectLine(
+            cells=(
+                name,
+                str(effect.before),
+                _format_cell(effect.lowest),
+                _format_cell(effect.after),
+            ),
+            note=_note(effect, risks.get(effect.owner, ())),
+            is_serious=effect.owner in risks,
+            is_detail=effect not in shown,
+        )
+        lines.append(line)
+    return EffectTable(tuple(lines), tuple(_summarize_hidden(hidden, risks)) if shown else ())
 
 
 def _name(effect: Effect) -> str:
     return f"{effect.workload.namespace}/{effect.workload.name}"
 
 
-def _cell(counts: Range) -> str:
+def _format_cell(counts: Range) -> str:
     return str(counts.min) if counts.min == counts.max else f"{counts.min}-{counts.max}"
 
 
-def _note(effect: Effect, of_risks: Sequence[str] = ()) -> str:
-    notes = list(filter(None, of_risks))
+def _note(effect: Effect, risk_notes: Sequence[str] = ()) -> str:
+    """Return the note beside a workload: its `risk_notes`, or else what has stopped its pods."""
+    notes = list(filter(None, risk_notes))
     if not notes:
-        notes.append(join_all([_DISRUPTIONS[each] for each in effect.disruptions]))
+        notes.append(join_all([_DISRUPTIONS[disruption] for disruption in effect.disruptions]))
         if effect.broken_budgets:
             notes.append("below its budget")
     if effect.not_checked:
@@ -110,28 +142,32 @@ def _note(effect: Effect, of_risks: Sequence[str] = ()) -> str:
     return ", ".join(filter(None, notes))
 
 
-def _counted(rest: Sequence[Effect], at_risk: Container[Owner]) -> Iterator[str]:
+def _summarize_hidden(hidden: Sequence[Effect], at_risk: Container[Owner]) -> Iterator[str]:
+    """Yield a sentence for each kind of harm, such as "2 more stay short: shop/a and shop/b."."""
     by_harm: dict[tuple[str, str], list[Effect]] = {}
-    for each in rest:
-        if each.owner in at_risk:
-            by_harm.setdefault(next(w for w, test in _HARMS.items() if test(each)), []).append(each)
-        elif _only_dips(each):
-            by_harm.setdefault(_DIPS, []).append(each)
-    for words in filter(by_harm.__contains__, (*_HARMS, _DIPS)):
-        found = by_harm[words]
-        down, dip = (max(getattr(e, f"{name}_seconds") for e in found) for name in ("down", "dip"))
-        harm = inflect(len(found), *words).format(
-            down=format_rounded(down), dip=format_rounded(dip)
-        )
-        yield f"{len(found)} more {harm}: {_few(found)}."
+    for effect in hidden:
+        if effect.owner in at_risk:
+            first_match = next(wording for wording, applies in _HARMS.items() if applies(effect))
+            by_harm.setdefault(first_match, []).append(effect)
+        elif _only_dips(effect):
+            by_harm.setdefault(_DIP_WORDING, []).append(effect)
+    for wording in (*_HARMS, _DIP_WORDING):
+        if wording not in by_harm:
+            continue
+        affected = by_harm[wording]
+        down = format_rounded(max(effect.down_seconds for effect in affected))
+        dip = format_rounded(max(effect.dip_seconds for effect in affected))
+        harm = inflect(len(affected), *wording).format(down=down, dip=dip)
+        yield f"{len(affected)} more {harm}: {_join_few_workloads(affected)}."
 
 
 def _only_dips(effect: Effect) -> bool:
+    """Return whether a workload has fewer Ready pods for a time, and suffers nothing worse."""
     return effect.dips and not (effect.is_serious or effect.is_short)
 
 
-def _fewer_pods(effects: Sequence[Effect]) -> str:
-    longest = max(each.dip_seconds for each in effects)
+def _describe_longest_dip(effects: Sequence[Effect]) -> str:
+    longest = max(effect.dip_seconds for effect in effects)
     return f"fewer Ready pods for up to {format_rounded(longest)}"
 
 
@@ -143,39 +179,50 @@ def effect_workload_name(effect: Effect) -> str:
 
 def effect_sentence(effect: Effect) -> str:
     """Return a line of the table as a sentence, for formats that have no tables."""
-    lowest, after = (format_range(each.min, each.max) for each in (effect.lowest, effect.after))
-    now = f"{effect_workload_name(effect)} has {format_count(effect.before, 'Ready pod')} now"
-    note = f" ({note})" if (note := _note(effect)) else ""
-    return f"{now}, {lowest} at its lowest, and {after} at the end{note}"
+    lowest = format_range(effect.lowest.min, effect.lowest.max)
+    after = format_range(effect.after.min, effect.after.max)
+    sentence = (
+        f"{effect_workload_name(effect)} has {format_count(effect.before, 'Ready pod')} now, "
+        f"{lowest} at its lowest, and {after} at the end"
+    )
+    note = _note(effect)
+    return f"{sentence} ({note})" if note else sentence
 
 
 def loss_clause(effects: Sequence[Effect]) -> str:
-    """Return who ends with fewer Ready pods; empty if nobody does."""
+    """Return a clause on the bystanders that end with fewer Ready pods; empty if none does."""
     harmed = harmed_effects(effects)
-    is_preempted = all(each.disruptions == (Disruption.PREEMPTED,) for each in harmed)
-    if is_preempted and [(e.workload.kind, e.is_surely_short) for e in harmed] == [
-        (BARE_POD, True)
-    ]:
-        return (
-            f"it preempts {effect_workload_name(harmed[0])}, "
-            "which has no controller to bring it back"
+    if not harmed:
+        return ""
+    only_preempted = all(effect.disruptions == (Disruption.PREEMPTED,) for effect in harmed)
+    if len(harmed) == 1:
+        effect = harmed[0]
+        if only_preempted and effect.workload.kind == BARE_POD and effect.is_surely_short:
+            return (
+                f"it preempts {effect_workload_name(effect)}, "
+                "which has no controller to bring it back"
+            )
+        because = ", because of preemption" if only_preempted else ""
+        return f"{ends_with(effect)}{because}"
+
+    sure_count = sum(effect.is_surely_short for effect in harmed)
+    workloads = format_range(sure_count, len(harmed), format_count(len(harmed), "workload"))
+    verb = "end" if sure_count else "may end"
+    if down := [effect for effect in harmed if effect.ends_down]:
+        surely_down = [effect for effect in down if not effect.after.max]
+        names = (
+            _join_few_workloads(surely_down)
+            if surely_down
+            else f"perhaps {_join_few_workloads(down)}"
         )
-    if len(harmed) <= 1:
-        because = ", because of preemption" if is_preempted else ""
-        return "".join(f"{ends_with(each)}{because}" for each in harmed)
-    sure = sum(each.is_surely_short for each in harmed)
-    count = format_range(sure, len(harmed), format_count(len(harmed), "workload"))
-    if down := [each for each in harmed if each.ends_down]:
-        certain = [each for each in down if not each.after.max]
-        names = _few(certain) if certain else f"perhaps {_few(down)}"
-        return f"{count} {'end' if sure else 'may end'} with fewer pods, and {names} with none"
-    if is_preempted and sure:
-        return f"it preempts pods of {count}, which do not come back"
-    return f"{count} {'end' if sure else 'may end'} with fewer pods"
+        return f"{workloads} {verb} with fewer pods, and {names} with none"
+    if only_preempted and sure_count:
+        return f"it preempts pods of {workloads}, which do not come back"
+    return f"{workloads} {verb} with fewer pods"
 
 
-def _few(effects: Sequence[Effect]) -> str:
-    return join_few_names([_name(each) for each in effects])
+def _join_few_workloads(effects: Sequence[Effect]) -> str:
+    return join_few_names([_name(effect) for effect in effects])
 
 
 def ends_with(effect: Effect) -> str:
@@ -186,20 +233,26 @@ def ends_with(effect: Effect) -> str:
         fate = "has no controller and does not" if effect.is_surely_short else "may not"
         return f"{name} {fate} come back"
     if not effect.is_surely_short:
-        after = Range.of(after.min)
+        after = Range.of(after.min)  # "may end with" names only the worst case
     count = f"{format_range(after.min, after.max)} of {effect.before} pods Ready"
     verb = "ends" if effect.is_surely_short else "may end"
     return f"{name} {verb} with {count if after.max else 'no Ready pod'}"
 
 
 def dip_clause(effects: Sequence[Effect]) -> str:
-    """Return who has fewer Ready pods for a time and no other harm, which any drain causes."""
-    mild = [each for each in effects if each.is_bystander and _only_dips(each)]
-    if len(mild) != 1:
-        return f"{len(mild)} workloads have {_fewer_pods(mild)}" if mild else ""
-    (only,) = mild
-    verb = "drops" if only.lowest.min == only.lowest.max else "may drop"
-    pods = f"from {only.before} to {format_count(only.lowest.min, 'Ready pod')}"
+    """Return a clause on the bystanders whose only harm is a temporary dip; empty without any.
+
+    Any drain causes such dips.
+    """
+    dipping = [effect for effect in effects if effect.is_bystander and _only_dips(effect)]
+    if not dipping:
+        return ""
+    if len(dipping) > 1:
+        return f"{len(dipping)} workloads have {_describe_longest_dip(dipping)}"
+    effect = dipping[0]
+    verb = "drops" if effect.lowest.min == effect.lowest.max else "may drop"
     return (
-        f"{effect_workload_name(only)} {verb} {pods} for about {format_rounded(only.dip_seconds)}"
+        f"{effect_workload_name(effect)} {verb} "
+        f"from {effect.before} to {format_count(effect.lowest.min, 'Ready pod')} "
+        f"for about {format_rounded(effect.dip_seconds)}"
     )

@@ -1,4 +1,10 @@
-"""The rows on what the evictions of an Outcome cost."""
+"""Puts into words what preemption costs in a simulation: who is evicted, and who does not return.
+
+A fix such as a higher priority may work, but "evicts 2 of the 6 pods of Deployment scorer, and 1
+would stay Pending". The simulation's `Outcome` has that as a `Harm`, with one `Loss` for each
+workload. Several orders of events are simulated, so the numbers range from `fewest` to `most`. A
+row is a labelled line of an answer, and `naming` shortens the names of objects.
+"""
 
 from collections.abc import Iterator, Sequence
 from typing import Final
@@ -36,22 +42,33 @@ _MAX_WORKLOADS: Final = 8
 def eviction_rows(
     outcome: Outcome, naming: Naming, label: Label = Label.HARM, *, with_fates: bool = True
 ) -> Iterator[Row]:
-    """Yield who is preempted, who does not come back, and which budgets that breaks."""
-    victims = _victims(outcome, naming) if with_fates else _only_victims(outcome, naming)
-    for text in (*victims, *_budgets(outcome, naming)):
+    """Yield who is preempted, who does not come back, and which disruption budgets that breaks.
+
+    Without `with_fates`, the victims get one short row that does not say what becomes of them.
+    """
+    describe = _victims_and_fates if with_fates else _only_victims
+    victims = describe(outcome, naming)
+    for text in (*victims, *_describe_budgets(outcome, naming)):
         yield Row(label, text, is_replayed=True)
-    yield from _doubts(outcome, naming)
+    yield from _doubt_rows(outcome, naming)
 
 
 def rows_beside_table(outcome: Outcome, naming: Naming) -> Iterator[Row]:
-    """Yield what a table of effects does not say about the preemptions."""
-    harm = _of_others(outcome.named_harm, outcome)
-    group = group_clause(outcome.victims, naming.cluster.snapshot, naming.namespace)
-    for text in filter(None, (*_new_node_waits(harm, outcome), *_lost_work(harm, naming), group)):
+    """Yield the rows on preemption for an answer whose table already lists the harmed workloads."""
+    harm = _without_own_pods(outcome.named_harm, outcome)
+    restart_group = group_clause(outcome.victims, naming.cluster.snapshot, naming.namespace)
+    for text in filter(
+        None,
+        (
+            *_describe_wait_for_node(harm, outcome),
+            *_describe_lost_work(harm, naming),
+            restart_group,
+        ),
+    ):
         yield Row(Label.PREEMPTION, text, is_replayed=True)
-    for text in _budgets(outcome, naming):
+    for text in _describe_budgets(outcome, naming):
         yield Row(Label.PREEMPTION, text, is_detail=True, is_replayed=True)
-    yield from _doubts(outcome, naming)
+    yield from _doubt_rows(outcome, naming)
 
 
 def _only_victims(outcome: Outcome, naming: Naming) -> Iterator[str]:
@@ -59,10 +76,11 @@ def _only_victims(outcome: Outcome, naming: Naming) -> Iterator[str]:
         yield all_victims(outcome, naming)
 
 
-def _doubts(outcome: Outcome, naming: Naming) -> Iterator[Row]:
+def _doubt_rows(outcome: Outcome, naming: Naming) -> Iterator[Row]:
+    """Yield the rows on what could not be checked about the evictions."""
     if outcome.victims and not naming.cluster.snapshot.read(PodDisruptionBudget):
         yield Row(Label.UNSURE, "disruption budgets were not read")
-    if not all(each.is_known for each in outcome.named_returns.losses):
+    if not all(loss.is_known for loss in outcome.named_returns.losses):
         yield Row(Label.UNSURE, "whether the evicted pods come back was not checked")
 
 
@@ -71,7 +89,7 @@ def priority_rows(outcome: Outcome, naming: Naming) -> Iterator[Row]:
     harm = outcome.harm
     if harm.losses and PRIORITY not in naming.cluster.snapshot.unknown_fields_in(Pod):
         have = inflect(harm.most, "pod has", "pods have")
-        at_most = " at most" if harm.priorities[1:] else ""
+        at_most = " at most" if len(harm.priorities) > 1 else ""
         text = f"the evicted {have} priority {harm.priorities[-1]}{at_most}"
         yield Row(Label.PREEMPTION, text, is_replayed=True)
 
@@ -82,120 +100,139 @@ def all_victims(outcome: Outcome, naming: Naming) -> str:
 
 
 def describe_victims(harm: Harm, naming: Naming, *, varies: bool = False) -> str:
-    """Return words such as "5 pods of a, b and c"."""
+    """Return words such as "5 pods of a, b and c".
+
+    `varies` says whether the victims depend on the order of events.
+    """
     if len(harm.losses) == 1:
-        return _pods_lost(harm.losses[0], naming)
-    workloads = describe_workloads([each.workload for each in harm.losses], naming)
+        return _describe_lost_pods(harm.losses[0], naming)
+    workloads = describe_workloads([loss.workload for loss in harm.losses], naming)
     if varies:  # each run evicts pods of only some of these workloads
-        return f"{_count(harm)}, which timing chooses among those of {workloads}"
-    return f"{_count(harm)} of {workloads}"
+        return f"{_format_victim_count(harm)}, which timing chooses among those of {workloads}"
+    return f"{_format_victim_count(harm)} of {workloads}"
 
 
-def _of_others(harm: Harm, outcome: Outcome) -> Harm:
+def _without_own_pods(harm: Harm, outcome: Outcome) -> Harm:
     """Return the harm without the workload's own old pods, which its rollout replaces anyway."""
-    others = tuple(each for each in harm.losses if each.workload != outcome.workload)
+    others = tuple(loss for loss in harm.losses if loss.workload != outcome.workload)
     if outcome.drain or not outcome.replaces_pods or others == harm.losses:
         return harm
-    (own,) = (each for each in harm.losses if each not in others)
+    (own_loss,) = (loss for loss in harm.losses if loss not in others)
+    # The totals for each order of events are gone, so take the tighter of two bounds.
     return replace(
         harm,
         losses=others,
-        fewest=max(harm.fewest - own.most, sum(each.fewest for each in others)),
-        most=min(harm.most - own.fewest, sum(each.most for each in others)),
+        fewest=max(harm.fewest - own_loss.most, sum(loss.fewest for loss in others)),
+        most=min(harm.most - own_loss.fewest, sum(loss.most for loss in others)),
     )
 
 
-def _victims(outcome: Outcome, naming: Naming) -> Iterator[str]:
-    if not outcome.named_harm.losses:  # the victims may only get a node in the meantime
+def _victims_and_fates(outcome: Outcome, naming: Naming) -> Iterator[str]:
+    """Yield the texts on who is evicted, and on all that follows from the evictions."""
+    if not outcome.named_harm.losses:
         return
-    harm = _of_others(outcome.named_harm, outcome)
-    returns = _of_others(outcome.named_returns, outcome)
-    if len(harm.losses) > MAX_NAMES_LISTED or returns != harm:
+    harm = _without_own_pods(outcome.named_harm, outcome)
+    # This equals `harm`, unless timing decides how many victims get a node again.
+    harm_for_fates = _without_own_pods(outcome.named_returns, outcome)
+    if len(harm.losses) > MAX_NAMES_LISTED or harm_for_fates != harm:
         if harm.losses:
             yield f"evicts {describe_victims(harm, naming, varies=outcome.has_range)}"
-        yield from _fates(returns, harm, naming)
+        yield from _describe_fates(harm_for_fates, harm, naming)
     else:
-        yield from (f"evicts {_pods_lost(each, naming)}{_fate(each)}" for each in harm.losses)
-        if sum(each.most for each in harm.losses) > harm.most:
-            yield f"evicts {_count(harm)} in all, and timing decides which"
-    yield from _new_node_waits(harm, outcome)
-    yield from _lost_work(harm, naming)
-    for own in (each for each in outcome.named_harm.losses if each not in harm.losses):
-        count = format_range(own.fewest, own.most)
-        yield f"evicts {count} of its own old pods, which the rollout replaces anyway"
+        yield from (
+            f"evicts {_describe_lost_pods(loss, naming)}{_describe_fate(loss)}"
+            for loss in harm.losses
+        )
+        if sum(loss.most for loss in harm.losses) > harm.most:
+            yield f"evicts {_format_victim_count(harm)} in all, and timing decides which"
+    yield from _describe_wait_for_node(harm, outcome)
+    yield from _describe_lost_work(harm, naming)
+    for loss in outcome.named_harm.losses:
+        if loss not in harm.losses:
+            count = format_range(loss.fewest, loss.most)
+            yield f"evicts {count} of its own old pods, which the rollout replaces anyway"
+    yield from _further_victims(harm, outcome, naming)
+
+
+def _further_victims(harm: Harm, outcome: Outcome, naming: Naming) -> Iterator[str]:
+    """Yield the texts on pods that may stop besides the named victims, or instead of them."""
     if outcome.cascades:
         yield "evicted pods preempt others in turn"
     if outcome.has_range and harm.may_hit_any:
         yield "may evict any pod of lower priority instead"
-    elif others := outcome.also_at_risk:
-        yield (
-            f"may evict {join_few_names([_pods_of(each, naming) for each in others], 'or')} instead"
-        )
+    elif at_risk := outcome.also_at_risk:
+        alternatives = [_describe_pods_of(workload, naming) for workload in at_risk]
+        yield f"may evict {join_few_names(alternatives, 'or')} instead"
     if clause := group_clause(outcome.victims, naming.cluster.snapshot, naming.namespace):
         yield clause
 
 
-def _fate(lost: Loss) -> str:
+def _describe_fate(loss: Loss) -> str:
     """Return the end of a row on one workload's evictions; empty if the pods come back."""
-    if lost.workload.kind == BARE_POD:
+    if loss.workload.kind == BARE_POD:
         return ", which has no controller and would not come back"
-    if lost.were_pending:
-        return f" after {inflect(lost.most, 'it has', 'they have')} started"
-    if lost.fewest_pending >= lost.of:
+    if loss.were_pending:
+        return f" after {inflect(loss.most, 'it has', 'they have')} started"
+    if loss.fewest_pending >= loss.of:  # `of` is the number of its pods that had a node
         return ", which ends with no running pod"
-    if lost.most_pending and lost.of == 1:
+    if loss.most_pending and loss.of == 1:
         return ", which may end with no running pod"
-    if lost.most_pending:
-        count = format_range(lost.fewest_pending, lost.most_pending)
+    if loss.most_pending:
+        count = format_range(loss.fewest_pending, loss.most_pending)
         return f", and {count} would stay Pending"
     return ""
 
 
-def _fates(harm: Harm, named: Harm, naming: Naming) -> Iterator[str]:
-    """Yield who does not come back, for evictions that one row has summed up."""
+def _describe_fates(harm: Harm, named: Harm, naming: Naming) -> Iterator[str]:
+    """Yield the texts on who does not come back, after one row has summed up the victims.
+
+    `harm` covers all orders of events that matter, and `named` has the victims that the row names.
+    """
     if bare := harm.bare_pods:
         have = inflect(len(bare), "has", "have")
         yield f"{naming.names(bare)} {have} no controller, and would not come back"
-    owned = [each for each in harm.losses if each.workload.kind != BARE_POD and each.most_pending]
-    owned = [each for each in owned if not each.were_pending]
-    if down := [each.workload for each in owned if each.fewest_pending >= each.of]:
+    lasting = [
+        loss
+        for loss in harm.losses
+        if loss.workload.kind != BARE_POD and loss.most_pending and not loss.were_pending
+    ]
+    if down := [loss.workload for loss in lasting if loss.fewest_pending >= loss.of]:
         names = describe_workloads(down, naming)
         yield f"{names} {inflect(len(down), 'ends', 'end')} with no running pod"
-    others = [each for each in owned if each.workload not in down]
-    if len(others) <= MAX_NAMES_LISTED:
-        yield from (_stays_pending(each, naming) for each in others)
-    else:
-        most = harm.of_controllers[1]
-        only = [
-            each.workload for each in named.losses if each.most_pending and not named.losses[1:]
-        ]
-        such_as = f", such as one of {describe_workloads(only, naming)}" if only else ""
-        yield f"leaves up to {format_count(most, 'evicted pod')} without a node{such_as}"
+    partly_down = [loss for loss in lasting if loss.workload not in down]
+    if len(partly_down) <= MAX_NAMES_LISTED:
+        yield from (_describe_pending_pods(loss, naming) for loss in partly_down)
+        return
+    _, most_pending = harm.of_controllers
+    text = f"leaves up to {format_count(most_pending, 'evicted pod')} without a node"
+    if len(named.losses) == 1 and named.losses[0].most_pending:
+        text += f", such as one of {workload_in_words(named.losses[0].workload, naming)}"
+    yield text
 
 
-def _new_node_waits(harm: Harm, outcome: Outcome) -> Iterator[str]:
-    """Yield that the evicted pods do not come back on the present nodes."""
+def _describe_wait_for_node(harm: Harm, outcome: Outcome) -> Iterator[str]:
+    """Yield a text if the evicted pods come back only once an autoscaler has added a node."""
     if harm.losses and (autoscalers := join_all(outcome.awaited_autoscalers)):
         wait = inflect(harm.most, "the evicted pod waits", "evicted pods wait")
         yield f"{wait} until {autoscalers} has added a node"
 
 
-def _lost_work(harm: Harm, naming: Naming) -> Iterator[str]:
+def _describe_lost_work(harm: Harm, naming: Naming) -> Iterator[str]:
     """Yield how long the oldest evicted pod of a Job has run."""
-    pods = (naming.cluster.snapshot.get(Pod, key) for each in harm.losses for key in each.pods)
-    if work := max((work_seconds(pod, naming.cluster) for pod in pods if pod), default=0):
+    pods = (naming.cluster.snapshot.get(Pod, key) for loss in harm.losses for key in loss.pods)
+    if seconds := max((work_seconds(pod, naming.cluster) for pod in pods if pod), default=0):
         loses = inflect(harm.most, "the evicted pod loses", "evicted pods lose up to")
-        yield f"{loses} {format_roughly(work)} of work"
+        yield f"{loses} {format_roughly(seconds)} of work"
 
 
-def _stays_pending(lost: Loss, naming: Naming) -> str:
-    count = format_range(lost.fewest_pending, lost.most_pending)
-    if lost.of == 1:
-        return f"{workload_in_words(lost.workload, naming)} may end with no running pod"
-    return f"{workload_in_words(lost.workload, naming)} ends with {count} of {lost.of} pods Pending"
+def _describe_pending_pods(loss: Loss, naming: Naming) -> str:
+    count = format_range(loss.fewest_pending, loss.most_pending)
+    if loss.of == 1:
+        return f"{workload_in_words(loss.workload, naming)} may end with no running pod"
+    return f"{workload_in_words(loss.workload, naming)} ends with {count} of {loss.of} pods Pending"
 
 
-def _budgets(outcome: Outcome, naming: Naming) -> Iterator[str]:
+def _describe_budgets(outcome: Outcome, naming: Naming) -> Iterator[str]:
     harm = outcome.harm
     if broken := [*map(naming.name, harm.broken_budgets)]:
         yield f"breaks {noun_and_names('PodDisruptionBudget', broken)}"
@@ -203,21 +240,22 @@ def _budgets(outcome: Outcome, naming: Naming) -> Iterator[str]:
         yield f"may break {noun_and_names('PodDisruptionBudget', at_risk)}"
 
 
-def _count(harm: Harm) -> str:
+def _format_victim_count(harm: Harm) -> str:
     return format_range(harm.fewest, harm.most, format_count(harm.most, "pod"))
 
 
-def _pods_lost(lost: Loss, naming: Naming) -> str:
+def _describe_lost_pods(loss: Loss, naming: Naming) -> str:
     """Return words such as "pod low", or "2 of the 6 pods of Deployment scorer"."""
-    perhaps = "" if lost.fewest else "perhaps "
-    workload = workload_in_words(lost.workload, naming)
-    if lost.workload.kind == BARE_POD:
+    perhaps = "" if loss.fewest else "perhaps "
+    workload = workload_in_words(loss.workload, naming)
+    if loss.workload.kind == BARE_POD:
         return f"{perhaps}{workload}"
-    if lost.of == 1:
+    if loss.of == 1:
         return f"{perhaps}the only pod of {workload}"
-    if lost.fewest == lost.of:
-        return f"{inflect(lost.of - 1, 'both', f'all {lost.of}')} pods of {workload}"
-    return f"{format_range(lost.fewest, lost.most)} of the {lost.of} pods of {workload}"
+    if loss.fewest == loss.of:
+        quantifier = inflect(loss.of - 1, "both", f"all {loss.of}")  # "both" for two pods
+        return f"{quantifier} pods of {workload}"
+    return f"{format_range(loss.fewest, loss.most)} of the {loss.of} pods of {workload}"
 
 
 def workload_in_words(name: ObjectName, naming: Naming) -> str:
@@ -226,17 +264,18 @@ def workload_in_words(name: ObjectName, naming: Naming) -> str:
     return f"{kind} {naming.name(f'{name.namespace}/{name.name}')}"
 
 
-def describe_workloads(names: Sequence[ObjectName], naming: Naming) -> str:
-    """Name up to eight workloads. Only a single one has its kind."""
-    if len(names) == 1:
-        return workload_in_words(names[0], naming)
-    listed = [naming.name(f"{each.namespace}/{each.name}") for each in names]
-    if len(listed) > _MAX_WORKLOADS:
-        listed[_MAX_WORKLOADS - 1 :] = [f"{len(listed) - _MAX_WORKLOADS + 1} other workloads"]
-    return join_all(listed)
+def describe_workloads(workloads: Sequence[ObjectName], naming: Naming) -> str:
+    """List up to eight workloads by name. A single one also gets its kind: "Deployment web"."""
+    if len(workloads) == 1:
+        return workload_in_words(workloads[0], naming)
+    names = [naming.name(f"{workload.namespace}/{workload.name}") for workload in workloads]
+    if len(names) > _MAX_WORKLOADS:
+        shown = names[: _MAX_WORKLOADS - 1]
+        names = [*shown, f"{len(names) - len(shown)} other workloads"]
+    return join_all(names)
 
 
-def _pods_of(name: ObjectName, naming: Naming) -> str:
+def _describe_pods_of(name: ObjectName, naming: Naming) -> str:
     workload = workload_in_words(name, naming)
     return workload if name.kind == BARE_POD else f"pods of {workload}"
 
@@ -248,11 +287,17 @@ def work_seconds(pod: Pod, cluster: ClusterView) -> int:
 
 
 def group_clause(keys: Sequence[str], snapshot: Snapshot, namespace: str = "") -> str:
-    """Return how deleting pods affects others, as in "also stops a/b of the same group", or ""."""
-    others = stopped_with(keys, snapshot)
-    placed = [key for key in others if snapshot.all(Pod)[key].spec.node_name]
-    verb = "also stops" if all(others[key] for key in placed) else "may also stop"
+    """Return words such as "also stops a/b of the same group"; empty if no other pod stops.
+
+    Some controllers, such as LeaderWorkerSet, restart a whole group if one of its pods is deleted.
+    `keys` names the deleted pods, and `namespace` is left out of the names in the result.
+    """
+    is_certain_by_key = stopped_with(keys, snapshot)
+    placed = [key for key in is_certain_by_key if snapshot.all(Pod)[key].spec.node_name]
+    if not placed:
+        return ""
+    verb = "also stops" if all(is_certain_by_key[key] for key in placed) else "may also stop"
     names = [relative_name(key, namespace) for key in placed]
     if len(names) > MAX_NAMES_LISTED:
         names = [*names[:2], f"{len(names) - 2} more"]
-    return f"{verb} {join_names(names)} of the same group" if placed else ""
+    return f"{verb} {join_names(names)} of the same group"

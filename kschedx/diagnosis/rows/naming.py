@@ -1,4 +1,8 @@
-"""Short names for the objects that a row mentions."""
+"""Gives objects short names for the text of an answer.
+
+An answer about a pod in namespace shop says "web-0" instead of "shop/web-0". It also says "2 pods
+of Deployment web" instead of two generated names. A "key" is an object's "namespace/name".
+"""
 
 from collections import Counter
 from collections.abc import Iterable
@@ -12,14 +16,14 @@ from kschedx.model.cluster.views import ClusterView
 
 
 class Naming(Record):
-    """A cluster, and the namespace that the names of its objects omit."""
+    """The context for naming objects: their cluster, and the namespace that is left out."""
 
     cluster: ClusterView
     namespace: str
     """The namespace to omit from object names; empty to always show the namespace."""
 
     def name(self, key: str) -> str:
-        """Return "namespace/name" without the namespace if that is the pod's own."""
+        """Return a key without its namespace if that is `self.namespace`, else the whole key."""
         return relative_name(key, self.namespace)
 
     def names(self, keys: Iterable[str]) -> str:
@@ -27,7 +31,7 @@ class Naming(Record):
         return join_few_names([self.name(key) for key in keys])
 
     def pods(self, keys: Iterable[str]) -> str:
-        """List pods in words. Anonymous ones are counted, as in "2 pods of Deployment web"."""
+        """List pods in words. Those with random names are counted: "2 pods of Deployment web"."""
         named = []
         counts = Counter[str]()
         for key in keys:

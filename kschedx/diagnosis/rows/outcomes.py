@@ -1,4 +1,9 @@
-"""How far a workload gets in a simulation, in words."""
+"""Puts into words how far a workload gets in a simulation, for example after a proposed fix.
+
+The results are clauses such as "all 5 waiting pods are scheduled" or "Karpenter adds 2 nodes".
+Several orders of events are simulated. An `Outcome` is the worst of them and `outcome.best` the
+best, so numbers may become ranges.
+"""
 
 from typing import Self
 
@@ -12,7 +17,7 @@ from kschedx.replay.simulate.outcome import Outcome, Stop, StopCode
 
 
 def both_or_all(count: int) -> str:
-    """Return "both", or words such as "all 3"."""
+    """Return "both" for a count of two, and otherwise words such as "all 3"."""
     return inflect(count - 1, "both", f"all {count}")
 
 
@@ -44,10 +49,15 @@ def why_uncertain(outcome: Outcome, naming: Naming) -> str:
 
 
 def what_stops_the_rest(outcome: Outcome, naming: Naming) -> str:
-    """Return what the workload's other pods run into; empty if that is only more of the same."""
+    """Return a clause on what stops the workload's remaining pods.
+
+    It is empty if nothing does. It is also empty if some pods got a node and the rest merely find
+    none outside a rollout, which the count of scheduled pods already shows.
+    """
     stop = outcome.stop
     if stop is None or outcome.reaches_goal:
         return ""
+    # A numbered pod, such as db-2 of a StatefulSet, has a name that the user knows.
     if stop.pod and workload_kind(outcome.workload.kind).has_ordinals:
         return describe_stop(stop, naming.name(stop.pod))
     if stop.code is StopCode.NO_NODE and not outcome.nodes:
@@ -79,42 +89,55 @@ class Dip(Record):
     """Whether the workload wants more pods than those that are Ready."""
     in_rollout: Hidden[bool] = False
     is_certain: Hidden[bool] = True
-    """False if it does not drop in some orders of events."""
+    """Whether the number drops in every simulated order of events."""
 
     @classmethod
     def of(cls, outcome: Outcome, naming: Naming, baseline: Outcome | None = None) -> Self | None:
-        """Return the drop in an outcome, unless it also happens in the `baseline`."""
+        """Return the drop in an outcome; None if there is none.
+
+        A drop does not count in a drain, if the workload is scaled down that far, or if it goes as
+        low in the `baseline`, the outcome without the fix.
+        """
         before = outcome.ready_before
         lowest = outcome.lowest_ready
-        if outcome.drain or lowest >= min(
-            before, outcome.wanted, baseline.lowest_ready if baseline else before
-        ):
+        expected = min(before, outcome.wanted, baseline.lowest_ready if baseline else before)
+        if outcome.drain or lowest >= expected:
             return None
         name = naming.name(f"{outcome.workload.namespace}/{outcome.workload.name}")
-        own = (each.lowest for each in outcome.effects if each.workload == outcome.workload)
-        is_certain = all(each.max < before for each in own)
-        return cls(name, before, lowest, outcome.wanted > before, outcome.replaces_pods, is_certain)
+        own_effects = (effect for effect in outcome.effects if effect.workload == outcome.workload)
+        return cls(
+            name,
+            before,
+            lowest,
+            has_more=outcome.wanted > before,
+            in_rollout=outcome.replaces_pods,
+            is_certain=all(effect.lowest.max < before for effect in own_effects),
+        )
 
     @property
     def clause(self) -> str:
         """The drop in words, such as "web drops from 3 to 2 Ready pods until it recovers"."""
         if self.lowest:
             drop = describe_drop(self.before, self.lowest, is_certain=self.is_certain)
-            return f"{self.workload} {drop} {self._when}"
+            return f"{self.workload} {drop} {self._duration_phrase}"
         pod = "Ready pod" if self.has_more else "pod"
         pods = inflect(self.before, f"only {pod} restarts", f"{self.before} {pod}s restart")
         return f"{self.workload} {'is' if self.is_certain else 'may be'} down while its {pods}"
 
     @property
     def row(self) -> Row:
+        """The drop as a "Harm" row. Rows on equal drops of several workloads can be merged."""
         if not self.lowest:
             return Row(Label.HARM, self.clause)
         verb = "each drop" if self.is_certain else "may each drop"
-        drop = f"{verb} from {self.before} to {format_count(self.lowest, 'Ready pod')} {self._when}"
-        return Row(Label.HARM, self.clause, of_workload=(self.workload, drop))
+        plural_text = (
+            f"{verb} from {self.before} to {format_count(self.lowest, 'Ready pod')} "
+            f"{self._duration_phrase}"
+        )
+        return Row(Label.HARM, self.clause, of_workload=(self.workload, plural_text))
 
     @property
-    def _when(self) -> str:
+    def _duration_phrase(self) -> str:
         return "during the rollout" if self.in_rollout else "until it recovers"
 
 

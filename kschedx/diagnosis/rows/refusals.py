@@ -1,4 +1,10 @@
-"""The reason and the rows for a refusal of the API server, in any answer."""
+"""Explains why the API server refuses to create a workload's pods.
+
+A Deployment may have no Pending pod at all, because a ResourceQuota, a LimitRange or a security
+rule rejects the pod. `refusal_reason` gives the clause for an answer's first sentence, and the
+other functions give the labelled lines below it, such as "Quota: 7 of 8 cpu requested". An
+"addition" is something that admission has added to the template, such as an injected sidecar.
+"""
 
 from collections.abc import Iterator
 from typing import Final
@@ -20,11 +26,13 @@ _CLASSES: Final[dict[str, type[Object]]] = {
     "priority-class-missing": PriorityClass,
     "runtime-class-missing": RuntimeClass,
 }
+"""The kind of the missing object, by the code of the refusal."""
 
 
 def refusal_reason(refusal: CreationRefusal) -> str:
-    """Return a clause for a verdict, such as "ResourceQuota compute is full"."""
+    """Return a clause for an answer's first sentence, such as "ResourceQuota compute is full"."""
     if isinstance(refusal, QuotaRefusal) and refusal.need and not refusal.is_miscounted:
+        # If the quota's present users hold as much as the pod needs, they are the problem.
         state = "is full" if refusal.used >= refusal.need else "is too small"
         return f"ResourceQuota {refusal.name} {state}"
     return refusal.clause or refusal.message
@@ -35,32 +43,36 @@ def refusal_rows(
 ) -> Iterator[Row]:
     """Yield what the `count` refused pods ask for, and what the quota or the rule allows.
 
-    With a `calendar`, a controller's report has its age.
+    If the refusal is known from a controller's event or condition, quote that instead. With a
+    `calendar`, which knows the snapshot's time, the quote also says how old it is.
     """
     if (report := refusal.report) is not None:
         event = report.occurrences(calendar) if calendar else report.reason
         event += f" of {refusal.reporter}" if refusal.reporter else ""
         yield Row(Label.REPORTED, f"{event}{report.with_words}", source=report.source)
     elif isinstance(refusal, QuotaRefusal) and refusal.need:
-        yield from () if refusal.is_miscounted else _quota_rows(refusal, count)
+        if not refusal.is_miscounted:
+            yield from _quota_rows(refusal, count)
     elif isinstance(refusal, SecurityRefusal):
         if refusal.injected:
             text = f"the capability NET_ADMIN, for the injected container {refusal.injected}"
             yield Row(Label.NEEDS, text)
         yield Row(Label.FOUND, f'it objects to "{refusal.reasons}"')
     else:
-        yield from _resource_rows(refusal) if isinstance(refusal, ResourceRefusal) else ()
+        if isinstance(refusal, ResourceRefusal):
+            yield from _resource_rows(refusal)
         yield from map(_addition_row, refusal.additions)
 
 
 def class_rows(refusal: CreationRefusal, snapshot: Snapshot) -> Iterator[Row]:
-    """Yield the classes that exist beside one that is missing, the nearest first."""
+    """If a PriorityClass or RuntimeClass is missing, list the existing ones, most similar first."""
     kind = _CLASSES.get(refusal.code)
     if names := nearest_first(refusal.name, snapshot.all(kind) if kind else ()):
         yield Row(Label.FOUND, join_names(names))
 
 
 def _resource_rows(refusal: ResourceRefusal) -> Iterator[Row]:
+    """Yield the row on requests or limits that break a bound, or that clash with a default."""
     if refusal.bound:
         yield Row(Label.LIMIT, f"{refusal.asked}, but {refusal.bound}")
     elif refusal.name and not refusal.injected:
@@ -69,35 +81,40 @@ def _resource_rows(refusal: ResourceRefusal) -> Iterator[Row]:
 
 
 def _quota_rows(refusal: QuotaRefusal, count: int) -> Iterator[Row]:
+    """Yield what `count` refused pods need of a ResourceQuota, and how much of it is used."""
     resource = refusal.resource
     unit = Unit.of_quota(counted_resource(resource), refusal.need, refusal.used, refusal.hard)
     usage = f"{unit.number(refusal.used, needed=True)} of {unit.number(refusal.hard)}"
-    if resource == PODS or resource.startswith("count/"):
+    if resource == PODS or resource.startswith("count/"):  # a quota on the number of objects
         yield Row(Label.QUOTA, f"{usage} {resource} used")
         return
+    # In a quota, "requests.cpu" and "cpu" are the same. A name such as "limits.cpu" is shown whole.
     is_request = resource.removeprefix("requests.") == unit.resource
     noun = unit.resource if is_request else resource
     need = f"{unit.part(refusal.need)} {noun}"
     if refusal.claim:
         yield Row(Label.NEEDS, f"{need} for claim {refusal.claim}")
     elif count > 1:
-        yield Row(Label.NEEDS, f"{count} x {need}{_parts(refusal, unit)}")
+        yield Row(Label.NEEDS, f"{count} x {need}{_describe_injected_parts(refusal, unit)}")
     else:
-        yield Row(Label.NEEDS, f"{need}{_parts(refusal, unit)}")
-    yield from (_addition_row(each) for each in refusal.additions if not each.is_injected)
+        yield Row(Label.NEEDS, f"{need}{_describe_injected_parts(refusal, unit)}")
+    yield from (
+        _addition_row(addition) for addition in refusal.additions if not addition.is_injected
+    )
     yield Row(Label.QUOTA, f"{usage} {noun} {'requested' if is_request else 'used'}")
 
 
-def _parts(refusal: QuotaRefusal, unit: Unit) -> str:
+def _describe_injected_parts(refusal: QuotaRefusal, unit: Unit) -> str:
     """Return words such as " (1 for the app, 0.1 for proxy)"; empty if nothing is injected."""
     added = zip(refusal.additions, refusal.added_amounts, strict=True)
-    injected = {each.container: amount for each, amount in added if each.is_injected}
+    injected = {addition.container: amount for addition, amount in added if addition.is_injected}
     shares = {"the app": refusal.need - sum(injected.values()), **injected}
     parts = (f"{unit.part(amount)} for {name}" for name, amount in shares.items())
     return f" ({', '.join(parts)})" if injected else ""
 
 
 def _addition_row(addition: Addition) -> Row:
+    """Return the row that says why a container needs other resources than the template shows."""
     container = f"container {addition.container}"
     if addition.is_injected:
         return Row(Label.NEEDS, f"{container} is injected, and not in the template")

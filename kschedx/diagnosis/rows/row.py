@@ -1,4 +1,9 @@
-"""The labelled rows of which an answer consists. docs/reference/answers.md describes each label."""
+"""Defines `Row`, one labelled line of an answer, such as "Needs: 2 cpu".
+
+An answer for people, called a "card", has an opening sentence and then rows in the order of their
+labels. A row that is a "detail" appears only with --details. Rows are also part of the JSON output,
+except for their `Hidden` fields. docs/reference/answers.md describes each label.
+"""
 
 import enum
 from collections.abc import Collection, Iterable
@@ -66,23 +71,30 @@ class Row(Record):
     lines: tuple[str, ...] = ()
     """Commands or a diff below the text. They are never wrapped."""
     source: Origin | None = None
-    """The field that says it; null unless it is reported."""
+    """The object and field from which the cluster's own words are quoted; null for other rows."""
     is_detail: bool = False
     """Whether only --details shows the row."""
     is_replayed: Hidden[bool] = False
+    """Whether the row comes from kschedx's simulation of the scheduler or another component."""
     is_said_once: Hidden[bool] = False
-    """Whether only the first of a card's fixes with this row shows it, for all of them."""
+    """Whether a row that several fixes of a card have is shown only under the first of them."""
     of_workload: Hidden[tuple[str, str] | None] = None
-    """The workload that the row is about, and the words that would follow the names of several."""
+    """The workload's name and the rest of the text in the plural, for merging similar rows.
+
+    With ("web", "each drop to 1 Ready pod"), two rows can become "web and api each drop to ...".
+    """
     usage: Hidden[Usage | None] = None
+    """The numbers for a bar that is drawn with the row, if it has one."""
     without_patch: Hidden[str] = ""
     """The text for an answer that offers no patches, if `text` says what becomes of one."""
 
     @classmethod
     def of(cls, label: Label, sentence: Sentence) -> Self:
-        """Return a row for a text, which keeps what a `Statement` rests on."""
-        said = as_statement(sentence)
-        return cls(label, said.text, source=said.source, is_replayed=said.is_replayed)
+        """Return a row for a plain text, or for a `Statement`, whose source the row keeps."""
+        statement = as_statement(sentence)
+        return cls(
+            label, statement.text, source=statement.source, is_replayed=statement.is_replayed
+        )
 
     @published
     def kind(self) -> StatementKind:
@@ -96,6 +108,7 @@ class Row(Record):
         return Statement(f"{self.label}: {text}", self.source, self.is_replayed)
 
     def as_detail(self) -> Self:
+        """Return a copy of the row that only --details shows."""
         return replace(self, is_detail=True)
 
 
@@ -117,16 +130,24 @@ def in_label_order(rows: Iterable[Row]) -> tuple[Row, ...]:
 
 _MAX_LABELS: Final = 6
 _MAX_WHY_ROWS: Final = 2
-_LEAST_DECIDING: Final = (Label.USED_BY, Label.PREEMPTION, Label.NODES, Label.FOUND)
+_LEAST_IMPORTANT_LABELS: Final = (Label.USED_BY, Label.PREEMPTION, Label.NODES, Label.FOUND)
+"""The labels whose rows become details if a card has too many labels, in that order."""
 
 
 def fit_rows_to_card(rows: Iterable[Row], keep: Collection[Label] = ()) -> tuple[Row, ...]:
-    """Order the rows of a card, and make details of those beyond six labels and two Why rows."""
+    """Sort the rows of a card, and turn some into details to keep the card short.
+
+    A card should show at most six labels and two Why rows. Only the least important labels give way
+    to the first limit, and none of those in `keep`.
+    """
     ordered = in_label_order(rows)
     shown = [row for row in ordered if not row.is_detail]
-    excess = max(0, len({row.label for row in shown}) - _MAX_LABELS)
-    spare = [row for row in shown if row.label not in keep]
-    labels = [label for label in _LEAST_DECIDING if any(row.label is label for row in spare)]
-    hidden = [row for row in shown if row.label in labels[:excess]]
-    hidden += [row for row in shown if row.label is Label.WHY][_MAX_WHY_ROWS:]
+    shown_labels = {row.label for row in shown}
+    excess = max(0, len(shown_labels) - _MAX_LABELS)
+    dispensable = [
+        label for label in _LEAST_IMPORTANT_LABELS if label in shown_labels and label not in keep
+    ]
+    hidden = [row for row in shown if row.label in dispensable[:excess]]
+    why_rows = [row for row in shown if row.label is Label.WHY]
+    hidden += why_rows[_MAX_WHY_ROWS:]
     return tuple(row.as_detail() if row in hidden else row for row in ordered)

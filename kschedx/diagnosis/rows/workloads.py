@@ -1,4 +1,8 @@
-"""The rows on why a workload lacks pods."""
+"""Two kinds of labelled lines ("rows") for answers on why a workload lacks pods.
+
+One says that a rollout waits because of `maxUnavailable`. The other is for an answer that has found
+no reason: it tells the user where kschedx has looked, and what it could not read.
+"""
 
 from collections.abc import Iterator
 
@@ -11,13 +15,14 @@ from kschedx.model.snapshot.snapshot import Snapshot, key_of
 
 
 def max_unavailable_row(limit: int) -> Row:
-    """Return the row of a rollout that already lacks as many pods as it may."""
+    """Return the row for a rollout that already has as many unavailable pods as it may."""
     text = f"maxUnavailable {limit} lets no more old pods stop until another new one is Ready"
     return Row(Label.STRATEGY, text)
 
 
 def what_was_read(item: Object, snapshot: Snapshot) -> Iterator[Row]:
     """Yield rows on where kschedx has looked for the reason why a workload lacks pods."""
+    # A workload that exists only in a manifest has no status and no events.
     is_stored = snapshot.get(type(item), key_of(item)) is not None
     places = {
         "its status": is_stored,

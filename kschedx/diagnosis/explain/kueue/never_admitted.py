@@ -1,4 +1,11 @@
-"""The diagnoses of workloads that Kueue does not admit, however much quota is free."""
+"""The diagnoses of workloads that Kueue does not admit, however much quota is free.
+
+Each class is one answer to "why is my Job still suspended?", such as "namespace ml has no
+LocalQueue gpu". Its `recognize` returns an instance if the diagnosis applies to the evidence, which
+holds kschedx's computation of what Kueue would decide. `reason`, `rows` and `outlook` then give the
+answer's headline, its labelled lines, and what happens if nobody acts. `lasting` marks a problem
+that stays until somebody changes the workload or its queue.
+"""
 
 import enum
 from collections.abc import Iterator
@@ -41,11 +48,13 @@ class NoWorkload(AdmissionDiagnosis):
 
     cause: str
     remedy: str = ""
+    """A sentence on what to do; empty if the cause is not known."""
 
     @classmethod
     def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
-        lacks = evidence.queued.workload is None and clauses.workloads_read(evidence.snapshot)
-        return cls.of(evidence) if lacks else None
+        if evidence.queued.workload is None and clauses.workloads_read(evidence.snapshot):
+            return cls.of(evidence)
+        return None
 
     @classmethod
     def of(cls, evidence: AdmissionEvidence) -> Self:
@@ -65,64 +74,74 @@ class NoWorkload(AdmissionDiagnosis):
 
 
 class Prerequisite(enum.Enum):
-    """What Kueue needs to make a Workload."""
+    """Something without which Kueue makes no Workload for a job."""
 
     NAMESPACE = enum.auto()
+    """Kueue's managedJobsNamespaceSelector matches the job's namespace."""
     PODS = enum.auto()
+    """All pods of a pod group exist."""
     PRIORITY_CLASS = enum.auto()
+    """The WorkloadPriorityClass that the job names exists."""
     FRAMEWORK = enum.auto()
+    """Kueue's setting integrations.frameworks lists the job's kind."""
 
 
 def why_no_workload(evidence: AdmissionEvidence) -> tuple[str, str, Prerequisite | None]:
-    """Return the two published facts of `NoWorkload`, and what Kueue lacks, if that is known."""
+    """Return (cause, remedy, missing prerequisite) for a job that has no Workload.
+
+    The cause and the remedy are texts for the user. If no cause is found, the remedy is empty and
+    the prerequisite is None.
+    """
     queued = evidence.queued
     snapshot = evidence.snapshot
     labels = queued.metadata.labels
-    name = evidence.namespace
+    namespace = evidence.namespace
     if not is_managed(evidence):
-        remedy = f"Make managedJobsNamespaceSelector in Kueue's settings match {name}"
-        return f"Kueue does not manage namespace {name}", remedy, Prerequisite.NAMESPACE
+        remedy = f"Make managedJobsNamespaceSelector in Kueue's settings match {namespace}"
+        return f"Kueue does not manage namespace {namespace}", remedy, Prerequisite.NAMESPACE
+
     if missing := _missing_pods(queued):
-        count = len(queued.pods)
-        pods = inflect(missing, "missing pod", f"{missing} missing pods")
-        cause = f"only {count} of the {count + missing} pods of group {labels[GROUP_LABEL]}"
-        return (
-            f"{cause} {inflect(count, 'exists', 'exist')}",
-            f"Create the {pods}",
-            Prerequisite.PODS,
+        existing = len(queued.pods)
+        cause = (
+            f"only {existing} of the {existing + missing} pods of group {labels[GROUP_LABEL]} "
+            f"{inflect(existing, 'exists', 'exist')}"
         )
-    wanted = labels.get(PRIORITY_LABEL)
-    known = snapshot.all(WorkloadPriorityClass)
-    if wanted and wanted not in known and snapshot.read(WorkloadPriorityClass):
-        other = f", or name {join_few_names(list(known), 'or')} in the label {PRIORITY_LABEL}"
-        remedy = f"Create WorkloadPriorityClass {wanted}{other if known else ''}"
-        return f"WorkloadPriorityClass {wanted} does not exist", remedy, Prerequisite.PRIORITY_CLASS
+        remedy = f"Create the {inflect(missing, 'missing pod', f'{missing} missing pods')}"
+        return cause, remedy, Prerequisite.PODS
+
+    class_name = labels.get(PRIORITY_LABEL)
+    classes = snapshot.all(WorkloadPriorityClass)
+    if class_name and class_name not in classes and snapshot.read(WorkloadPriorityClass):
+        cause = f"WorkloadPriorityClass {class_name} does not exist"
+        remedy = f"Create WorkloadPriorityClass {class_name}"
+        if classes:
+            names = join_few_names(list(classes), "or")
+            remedy += f", or name {names} in the label {PRIORITY_LABEL}"
+        return cause, remedy, Prerequisite.PRIORITY_CLASS
+
     frameworks = evidence.kueue.replay.settings.integrations.frameworks
     integration = queued.integration
-    if (
-        integration.suspends
-        and not queued.pods
-        and frameworks
-        and integration.framework not in frameworks
-    ):
+    waits_suspended = integration.suspends and not queued.pods
+    if waits_suspended and frameworks and integration.framework not in frameworks:
         remedy = f"Add {integration.framework} to integrations.frameworks in Kueue's settings"
         return f"Kueue is not set up to manage {queued.owner.kind}s", remedy, Prerequisite.FRAMEWORK
     return "its labels and Kueue's settings show no reason", "", None
 
 
 def _missing_pods(queued: Queued) -> int:
-    """Return how many pods a pod group lacks; 0 for anything else."""
+    """Return how many pods a pod group lacks to reach its declared size; 0 for any other job."""
     size = parse_integer(queued.metadata.annotations.get(GROUP_SIZE, "")) or 0
     is_group = GROUP_LABEL in queued.metadata.labels and queued.pods
     return max(0, size - len(queued.pods)) if is_group else 0
 
 
 def is_managed(evidence: AdmissionEvidence) -> bool:
-    """Return whether Kueue's settings let it manage the namespace, or that is unknown."""
+    """Return whether Kueue's settings let it manage the job's namespace; True if unknown."""
     selector = evidence.kueue.replay.settings.managed_jobs_namespace_selector
     namespace = evidence.snapshot.get(Namespace, evidence.namespace)
     if selector is None or namespace is None:
         return True
+    # The API server gives every namespace this label, but a manifest may lack it.
     labels = {"kubernetes.io/metadata.name": namespace.name, **namespace.metadata.labels}
     try:
         return selectors.parse(selector).matches(labels)
@@ -138,7 +157,9 @@ class LocalQueueMissing(AdmissionDiagnosis):
     lasting = True
 
     local_queue: str
+    """The name that the workload gives; empty if it lacks the queue label."""
     existing: tuple[str, ...]
+    """The names of the LocalQueues in the workload's namespace."""
 
     @classmethod
     def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
@@ -152,8 +173,8 @@ class LocalQueueMissing(AdmissionDiagnosis):
         return f"namespace {evidence.namespace} has no LocalQueue {self.local_queue}"
 
     def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
-        found = noun_and_names("LocalQueue", self.existing) if self.existing else "no LocalQueue"
-        yield Row(Label.FOUND, f"{found} in namespace {evidence.namespace}")
+        queues = noun_and_names("LocalQueue", self.existing) if self.existing else "no LocalQueue"
+        yield Row(Label.FOUND, f"{queues} in namespace {evidence.namespace}")
         if evidence.snapshot.get(ClusterQueue, self.local_queue):
             text = f"{self.local_queue} is a ClusterQueue, but {QUEUE_LABEL} must name a LocalQueue"
             yield Row(Label.WHY, text)
@@ -169,28 +190,27 @@ class QueueInactive(AdmissionDiagnosis):
 
     cause: str
     detail: str = ""
+    """A clause that explains `cause`."""
 
     @classmethod
     def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
-        queue = evidence.queue_name
-        local = f"LocalQueue {evidence.workload.spec.queue_name}"
+        cluster_queue = evidence.queue_name
+        local_queue = f"LocalQueue {evidence.workload.spec.queue_name}"
         match evidence.verdict.obstacle:
             case QueueObstacle.LOCAL_QUEUE_STOPPED:
-                return cls(f"{local} is stopped", "its stopPolicy lets it admit nothing")
+                return cls(f"{local_queue} is stopped", "its stopPolicy lets it admit nothing")
             case QueueObstacle.NO_CLUSTER_QUEUE:
-                return cls(f"{queue} does not exist", f"{local} points to it")
+                return cls(f"{cluster_queue} does not exist", f"{local_queue} points to it")
             case QueueObstacle.CLUSTER_QUEUE_INACTIVE:
-                cause = f"{queue} {clauses.inactivity(evidence.inactive[0])}"
+                cause = f"{cluster_queue} {clauses.inactivity(evidence.inactive[0])}"
                 return cls(cause, "that makes the queue inactive, so it admits nothing")
-        if (
-            evidence.current_attempt is None
-            or evidence.current_attempt.obstacle is not QueueObstacle.NAMESPACE
-        ):
+        attempt = evidence.current_attempt
+        if attempt is None or attempt.obstacle is not QueueObstacle.NAMESPACE:
             return None
         detail = "the labels of the namespace do not match the queue's namespaceSelector"
         if evidence.queue.spec.namespace_selector is None:
             detail = "the queue has no namespaceSelector, which means no namespace at all"
-        return cls(f"{queue} does not accept namespace {evidence.namespace}", detail)
+        return cls(f"{cluster_queue} does not accept namespace {evidence.namespace}", detail)
 
     def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
         yield Row(Label.WHY, self.detail)
@@ -208,11 +228,15 @@ class InvalidRequests(AdmissionDiagnosis):
 
     resources: tuple[str, ...]
     bound: str
+    """The bound that the requests break: "limits", or "max" or "min" of a LimitRange."""
 
     @classmethod
     def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
-        now = evidence.current_attempt
-        return cls(now.invalid[0].resources, now.invalid[0].bound) if now and now.invalid else None
+        attempt = evidence.current_attempt
+        if not (attempt and attempt.invalid):
+            return None
+        first_violation = attempt.invalid[0]
+        return cls(first_violation.resources, first_violation.bound)
 
     def reason(self, evidence: AdmissionEvidence) -> str:
         bounds = {"limits": "above its limit", "max": "above the maximum of a LimitRange"}
@@ -238,27 +262,33 @@ class ResourceNotCovered(AdmissionDiagnosis):
         return f"it requests {names}, which {evidence.queue_name} does not cover"
 
     def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
-        name, amount = next(iter(evidence.uncovered.items()))
-        specs = (pod_set.template.spec for pod_set in evidence.workload.spec.pod_sets)
-        containers = [
-            container for spec in specs for container in (*spec.containers, *spec.init_containers)
-        ]
-        askers = [c.name for c in containers if name in c.resources.requests | c.resources.limits]
-        ranges = [
-            limit_range.name
-            for limit_range in evidence.snapshot.all(LimitRange).values()
-            if limit_range.namespace == evidence.namespace
-            and any(name in item.default | item.default_request for item in limit_range.spec.limits)
-        ]
-        source = f", a default of LimitRange {ranges[0]}" if ranges else ""
-        source = (
-            f", for container {join_few_names(list(dict.fromkeys(askers)))}" if askers else source
-        )
-        needed = Unit.of(name, amount, ()).amount(amount, needed=True)
-        yield Row(Label.NEEDS, f"{needed}{source}")
+        resource, amount = next(iter(evidence.uncovered.items()))
+        origin = _describe_origin_of_request(resource, evidence)
+        needed = Unit.of(resource, amount, ()).amount(amount, needed=True)
+        yield Row(Label.NEEDS, f"{needed}{origin}")
         groups = (group for group in evidence.queue.spec.resource_groups if group.flavors)
-        if covered := [each for group in groups for each in group.covered_resources]:
+        if covered := [name for group in groups for name in group.covered_resources]:
             yield Row(Label.QUOTA, f"covers only {join_names(covered)}")
+
+
+def _describe_origin_of_request(resource: str, evidence: AdmissionEvidence) -> str:
+    """Return words such as ", for container main" on what requests the resource; else ""."""
+    requesters = []
+    for pod_set in evidence.workload.spec.pod_sets:
+        spec = pod_set.template.spec
+        for container in (*spec.containers, *spec.init_containers):
+            # A limit without a request counts as a request of the same amount.
+            if resource in container.resources.requests | container.resources.limits:
+                requesters.append(container.name)
+    if requesters:
+        return f", for container {join_few_names(list(dict.fromkeys(requesters)))}"
+
+    for limit_range in evidence.snapshot.all(LimitRange).values():
+        if limit_range.namespace != evidence.namespace:
+            continue
+        if any(resource in item.default | item.default_request for item in limit_range.spec.limits):
+            return f", a default of LimitRange {limit_range.name}"
+    return ""
 
 
 class LargerThanQuota(AdmissionDiagnosis):
@@ -272,22 +302,22 @@ class LargerThanQuota(AdmissionDiagnosis):
     resource: str
     needed: int
     maximum: int
+    """The most of the resource that the ClusterQueue can get in this flavor, with borrowing."""
 
     @classmethod
     def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
-        stuck = evidence.never_fitting
-        if stuck is None or any(isinstance(misfit, FlavorTaint) for misfit in stuck.misfits):
+        pod_set = evidence.never_fitting
+        if pod_set is None:
             return None
+        if any(isinstance(misfit, FlavorTaint) for misfit in pod_set.misfits):
+            return None  # `NoSuitableFlavor` reports this: the tainted flavor may be large enough
         if evidence.queue.spec.cohort_name and not evidence.snapshot.read(ClusterQueue):
             return None  # unknown queues may lend it more
         for shortfall in evidence.shortfalls:
             if isinstance(shortfall, AboveMaximum):
-                return cls(
-                    shortfall.flavor,
-                    shortfall.resource,
-                    shortfall.earlier + shortfall.request,
-                    shortfall.maximum,
-                )
+                # `earlier` is what the Workload's earlier pod sets take of the same quota.
+                needed = shortfall.earlier + shortfall.request
+                return cls(shortfall.flavor, shortfall.resource, needed, shortfall.maximum)
         return None
 
     def reason(self, evidence: AdmissionEvidence) -> str:
@@ -295,8 +325,9 @@ class LargerThanQuota(AdmissionDiagnosis):
 
     def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
         yield from quota_rows(evidence)
-        yield from (others := tuple(flavor_rows(evidence, evidence.shortfalls[0].flavor)))
-        if others and self.resource != PODS:
+        other_flavor_rows = tuple(flavor_rows(evidence, evidence.shortfalls[0].flavor))
+        yield from other_flavor_rows
+        if other_flavor_rows and self.resource != PODS:
             yield Row(Label.WHY, "all pods of a pod set must get their quota from one flavor")
 
 
@@ -311,17 +342,20 @@ class NoSuitableFlavor(AdmissionDiagnosis):
 
     @classmethod
     def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
-        stuck = evidence.never_fitting
-        rules_out = stuck and any(not isinstance(misfit, AboveMaximum) for misfit in stuck.misfits)
-        return cls(stuck.name) if stuck and rules_out else None
+        pod_set = evidence.never_fitting
+        # If every flavor is merely too small, the diagnosis is `LargerThanQuota`.
+        if not pod_set or all(isinstance(misfit, AboveMaximum) for misfit in pod_set.misfits):
+            return None
+        return cls(pod_set.name)
 
     def reason(self, evidence: AdmissionEvidence) -> str:
-        pods = f"pod set {self.pod_set}" if evidence.workload.spec.pod_sets[1:] else "its pods"
+        has_several_pod_sets = len(evidence.workload.spec.pod_sets) > 1
+        pods = f"pod set {self.pod_set}" if has_several_pod_sets else "its pods"
         return f"no flavor of {evidence.queue_name} suits {pods}"
 
     def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
         misfits = evidence.stuck.misfits if evidence.stuck else ()
-        specs = {each.name: each.template.spec for each in evidence.workload.spec.pod_sets}
+        specs = {pod_set.name: pod_set.template.spec for pod_set in evidence.workload.spec.pod_sets}
         labels = [f"{key}={value}" for key, value in specs[self.pod_set].node_selector.items()]
         if labels and any(isinstance(misfit, FlavorLabels) for misfit in misfits):
             yield Row(Label.NEEDS, f"nodes with {join_few_names(labels)}")
@@ -358,14 +392,18 @@ class WorkloadHeld(AdmissionDiagnosis):
 
     def outlook(self, evidence: AdmissionEvidence) -> Outlook | None:
         calendar = evidence.kueue.calendar
-        at = evidence.workload.status.requeue_state.requeue_at
+        requeue_at = evidence.workload.status.requeue_state.requeue_at
         match evidence.verdict.obstacle:
             case QueueObstacle.DEACTIVATED:
                 return STAYS
             case QueueObstacle.GATED:
                 return waiting_outlook("the controller that set the gate removes it")
-            case QueueObstacle.BACKOFF if at:
-                left = calendar.seconds(at) if calendar.known else None
-                when = f"in {format_duration(left)}" if left and left > 0 else f"at {at}"
+            case QueueObstacle.BACKOFF if requeue_at:
+                seconds = calendar.seconds(requeue_at) if calendar.known else None
+                when = (
+                    f"in {format_duration(seconds)}"
+                    if seconds and seconds > 0
+                    else f"at {requeue_at}"
+                )
                 return waiting_outlook(f"Kueue puts it back in line, {when}")
         return None

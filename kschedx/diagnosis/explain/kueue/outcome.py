@@ -1,4 +1,10 @@
-"""Reads the Outcome of a change from the replays of Kueue and of the scheduler."""
+"""Works out how far a job that waits for Kueue would get after a proposed fix.
+
+If a fix raises a quota, for example, the user wants to know whether the job is then admitted,
+whether its pods get nodes, and which jobs Kueue evicts for it. The caller applies the fix to a copy
+of the cluster, and collects new evidence there. This module turns that evidence into an `Outcome`,
+the record by which all fixes are judged.
+"""
 
 from collections.abc import Iterable
 
@@ -11,59 +17,83 @@ from kschedx.replay.simulate.outcome import AdmissionStage, Outcome, QueueEndSta
 
 
 def newly_evicted(before: AdmissionEvidence, after: AdmissionEvidence) -> tuple[str, ...]:
-    """Return the keys of the Workloads that Kueue evicts only after a change."""
-    anyway = before.kueue.replay.workloads
-    verdicts = after.kueue.replay.workloads.items()
-    return tuple(key for key, verdict in verdicts if verdict.eviction and not anyway[key].eviction)
+    """Return the keys of the Workloads that Kueue evicts after a change, but not without it."""
+    verdicts_before = before.kueue.replay.workloads
+    return tuple(
+        key
+        for key, verdict in after.kueue.replay.workloads.items()
+        if verdict.eviction and not verdicts_before[key].eviction
+    )
 
 
 def admission_outcome(
-    after: AdmissionEvidence, diagnosis: AdmissionDiagnosis, evicts: Iterable[str]
+    after: AdmissionEvidence, diagnosis: AdmissionDiagnosis, evicted_keys: Iterable[str]
 ) -> Outcome:
-    """Return how far a workload gets after a change, which `evicts` the Workloads with these keys.
+    """Return how far a job gets after a change.
 
-    `diagnosis` is that of `after`.
+    `after` is the evidence in the changed cluster, and `diagnosis` was made from that evidence.
+    `evicted_keys` names the Workloads that Kueue evicts because of the change.
     """
-    pods = len(after.siblings) if after.siblings[1:] else after.queued.pod_count
-    evicted = tuple(dict.fromkeys(map(after.name, evicts)))
+    # A Deployment has one Workload for each pod. `siblings` are those that still lack quota.
+    pod_count = len(after.siblings) if len(after.siblings) > 1 else after.queued.pod_count
+    evicted = tuple(dict.fromkeys(map(after.name, evicted_keys)))
     end_state = QueueEndState(AdmissionStage.WAITS, evicted=evicted)
-    outcome = Outcome(ObjectName(*after.queued.owner), pods, 0, 0, 0, pods, 0, queue=end_state)
+    outcome = Outcome(
+        workload=ObjectName(*after.queued.owner),
+        wanted=pod_count,
+        ready=0,
+        ready_before=0,
+        lowest_ready=0,
+        waiting=pod_count,
+        placed=0,
+        queue=end_state,
+    )
     if isinstance(diagnosis, AdmissionNotChecked):
         return replace(outcome, not_checked=diagnosis.reason(after))
-    if not after.alone and (not after.waits or after.admitted_later):
-        return _admitted(outcome, end_state, after)
-    if after.alone and not diagnosis.lasting and (after.current_attempt or not after.waits):
-        stop = (
-            Stop(StopCode.NO_NODE, reason=after.fit.reason)
-            if after.fit and after.fit.unplaced
-            else None
-        )
-        return replace(
-            outcome, stop=stop, queue=replace(end_state, stage=AdmissionStage.ADMISSIBLE)
-        )
+
+    # For a job that is not submitted yet, the question is only whether it can be admitted once
+    # the other jobs have ended.
+    ignores_other_jobs = after.alone
+    if not ignores_other_jobs and (not after.waits or after.admitted_later):
+        return _outcome_with_quota(outcome, end_state, after)
+    if ignores_other_jobs and not diagnosis.lasting and (after.current_attempt or not after.waits):
+        stop = None
+        if after.fit and after.fit.unplaced:
+            stop = Stop(StopCode.NO_NODE, reason=after.fit.reason)
+        end_state = replace(end_state, stage=AdmissionStage.ADMISSIBLE)
+        return replace(outcome, stop=stop, queue=end_state)
     return replace(outcome, stop=Stop(StopCode.QUEUED, reason=diagnosis.reason(after)))
 
 
-def _admitted(outcome: Outcome, end_state: QueueEndState, after: AdmissionEvidence) -> Outcome:
+def _outcome_with_quota(
+    outcome: Outcome, end_state: QueueEndState, after: AdmissionEvidence
+) -> Outcome:
+    """Complete the outcome of a job that gets quota: count the pods that get quota and nodes."""
     stage = AdmissionStage.QUOTA_RESERVED if after.verdict.checks else AdmissionStage.ADMITTED
-    count = sum(quota.count for quota in after.assignment)
+    admitted_count = sum(pod_set.count for pod_set in after.assignment)
     stop = None
-    if after.siblings[1:]:
+    if len(after.siblings) > 1:
+        # Each pod has a Workload of its own, so the quota may suffice for only some pods.
         admitted = [workload for workload in after.siblings if not after.about(workload.key).waits]
-        count = max(1, len(admitted))
-        stop = Stop(StopCode.QUEUED) if count < outcome.waiting else None
-        if admitted[1:]:  # the pods of the last are placed after all the others
-            last = max(admitted, key=lambda workload: workload.metadata.creation_timestamp or "")
-            after = replace(after, queued=replace(after.queued, workload=last))
+        admitted_count = max(1, len(admitted))
+        if admitted_count < outcome.waiting:
+            stop = Stop(StopCode.QUEUED)
+        if len(admitted) > 1:
+            # Check the nodes for the newest Workload, whose pod is placed after all the others.
+            newest = max(admitted, key=lambda workload: workload.metadata.creation_timestamp or "")
+            after = replace(after, queued=replace(after.queued, workload=newest))
+
     fit = after.fit
     placed = 0
     if fit is not None:
-        placed = count - (fit.wanted - fit.placed)
-        stop = Stop(StopCode.NO_NODE, reason=fit.reason) if fit.unplaced else stop
+        unplaced_count = fit.wanted - fit.placed
+        placed = admitted_count - unplaced_count
+        if fit.unplaced:
+            stop = Stop(StopCode.NO_NODE, reason=fit.reason)
         end_state = replace(
             end_state, nodes_checked=True, rescue=fit.rescue_clause, preempts=fit.preempts
         )
-    end_state = replace(end_state, stage=stage, admitted=count)
+    end_state = replace(end_state, stage=stage, admitted=admitted_count)
     return replace(
         outcome, ready=placed, ready_after=placed, placed=placed, stop=stop, queue=end_state
     )

@@ -1,4 +1,10 @@
-"""Links Kueue's Workloads to the jobs and pods that they stand for."""
+"""Links Kueue's Workloads to the jobs and pods that they stand for.
+
+A user asks about `job/train` or about a gated pod, but Kueue records its decisions in a Workload
+object with a generated name. A `Queued` joins the job, its Workload and its pods, and `QueuedIndex`
+finds them all in a snapshot of the cluster. `KueueWorkload` is Kueue's object, while the class
+`Workload` is kschedx's base class for Jobs, Deployments and the like.
+"""
 
 from collections.abc import Iterator, Sequence
 from typing import Final
@@ -23,20 +29,23 @@ from kschedx.replay.kueue.requests import wanted_counts
 ADMISSION_GATE: Final = f"{KUEUE_GROUP}/admission"
 GROUP_LABEL: Final = f"{KUEUE_GROUP}/pod-group-name"
 PRIORITY_LABEL: Final = f"{KUEUE_GROUP}/priority-class"
-_LAST: Final = "9999-01-01T00:00:00Z"
+_FAR_FUTURE: Final = "9999-01-01T00:00:00Z"
+"""The creation time of a Workload that does not exist yet. It sorts after all real ones."""
 
 
 class Queued(Record):
     """Something that Kueue admits as a whole, such as a Job or a group of pods."""
 
     owner: Owner
-    """The object that people know it by, such as a Job, or the Deployment of a gated pod."""
+    """The object by which people know the job, such as a Job, or the Deployment of a gated pod."""
     workload: KueueWorkload | None
+    """Kueue's Workload for the job; None if Kueue has made none."""
     item: Object | None = None
-    """The owner, if the snapshot has it."""
+    """The object that `owner` names; None if the snapshot lacks it."""
     pods: tuple[Pod, ...] = ()
-    """Its pods that have not ended."""
+    """The job's pods that have not ended."""
     api_version: str = ""
+    """The apiVersion in the Workload's reference to its owner; empty if that was not used."""
 
     @property
     def target(self) -> str:
@@ -45,6 +54,7 @@ class Queued(Record):
 
     @property
     def integration(self) -> Integration:
+        """The way in which Kueue manages objects of the owner's kind."""
         return integration_of(self.owner.kind)
 
     @property
@@ -52,8 +62,10 @@ class Queued(Record):
         """The number of pods that need quota, whether they exist or not."""
         if self.workload is not None:
             return sum(wanted_counts(self.workload).values())
+        if self.pods:
+            return len(self.pods)
         item = self.item
-        return len(self.pods) or (item.resumed().replicas if isinstance(item, Workload) else 0)
+        return item.resumed().replicas if isinstance(item, Workload) else 0
 
     @property
     def is_admitted(self) -> bool:
@@ -61,24 +73,27 @@ class Queued(Record):
 
     @property
     def is_not_resumed(self) -> bool:
-        """Whether its Job is still suspended, or its pods gated, although it is admitted."""
+        """Whether the Workload is admitted, but its Job is still suspended or its pods gated."""
         workload = self.workload
-        # A Job that MultiKueue runs in another cluster may stay suspended in this one.
-        is_due = (
-            self.is_admitted
-            and workload
-            and not (workload.finished or workload.status.admission_checks)
-        )
-        return bool(is_due) and (is_suspended(self.item) or self.is_gated)
+        if not (self.is_admitted and workload):
+            return False
+        # MultiKueue works through an admission check. A Job that it runs in another cluster may
+        # stay suspended in this one.
+        if workload.finished or workload.status.admission_checks:
+            return False
+        return is_suspended(self.item) or self.is_gated
 
     @property
     def is_gated(self) -> bool:
+        """Whether the job has pods, and all of them still have Kueue's scheduling gate."""
         return bool(self.pods) and all(map(is_gated, self.pods))
 
     @property
     def metadata(self) -> ObjectMeta:
-        """The metadata in which Kueue looks for its labels."""
-        return next(iter(self.pods), self.item or Object()).metadata
+        """The metadata in which Kueue looks for its labels: the first pod's, else the owner's."""
+        if self.pods:
+            return self.pods[0].metadata
+        return (self.item or Object()).metadata
 
 
 class QueuedIndex:
@@ -89,65 +104,83 @@ class QueuedIndex:
 
     @cached_property
     def by_key(self) -> dict[str, Queued]:
+        """The job of each Workload, by the Workload's "namespace/name"."""
         return {
-            key: self._link(workload) for key, workload in self.snapshot.all(KueueWorkload).items()
+            key: self._job_of_workload(workload)
+            for key, workload in self.snapshot.all(KueueWorkload).items()
         }
 
     def flavor_labels(self, pod: Pod) -> Iterator[str]:
         """Yield the keys of the node labels of the flavors with which the pod was admitted."""
         for queued in self.by_owner.get(Owner.of(pod), ()):
-            if queued.workload and (quota := queued.workload.status.admission):
-                for name in (
-                    n for each in quota.pod_set_assignments for n in each.flavors.values()
-                ):
-                    if flavor := self.snapshot.get(api.ResourceFlavor, name):
+            admission = queued.workload.status.admission if queued.workload else None
+            if not admission:
+                continue
+            for assignment in admission.pod_set_assignments:
+                for flavor_name in assignment.flavors.values():
+                    if flavor := self.snapshot.get(api.ResourceFlavor, flavor_name):
                         yield from flavor.spec.node_labels
 
     @cached_property
     def by_owner(self) -> dict[Owner, list[Queued]]:
-        """What belongs to each owner and to each pod, also if it has no Workload."""
-        found: dict[Owner, list[Queued]] = {}
-        for each in (*self.by_key.values(), *self.without_workload):
-            for owner in dict.fromkeys((each.owner, *map(Owner.of, each.pods))):
-                found.setdefault(owner, []).append(each)
-        return found
+        """All jobs, with or without a Workload, listed under their owner and each of their pods."""
+        jobs_by_owner: dict[Owner, list[Queued]] = {}
+        for queued in (*self.by_key.values(), *self.without_workload):
+            for owner in dict.fromkeys((queued.owner, *map(Owner.of, queued.pods))):
+                jobs_by_owner.setdefault(owner, []).append(queued)
+        return jobs_by_owner
 
     @cached_property
     def without_workload(self) -> list[Queued]:
-        """The suspended Jobs and the gated pods of Kueue that have no Workload."""
+        """The suspended Jobs and the gated pods that wait for Kueue, but have no Workload."""
         linked = self.by_key.values()
-        owners = {each.owner for each in linked if each.item or not each.integration.suspends}
-        found = [
-            Queued(Owner.of(job), None, job)
-            for job in self.snapshot.all(Job).values()
-            if waits_for_kueue(job) and owners.isdisjoint((Owner.of(job), owner_of(job.metadata)))
-        ]
-        known = {pod.key for each in linked for pod in each.pods}
+        owners_with_workload = {
+            queued.owner for queued in linked if queued.item or not queued.integration.suspends
+        }
+        jobs = []
+        for job in self.snapshot.all(Job).values():
+            if not waits_for_kueue(job):
+                continue
+            # The Workload may belong to the Job's controller, such as a JobSet.
+            job_and_controller = (Owner.of(job), owner_of(job.metadata))
+            if owners_with_workload.isdisjoint(job_and_controller):
+                jobs.append(Queued(Owner.of(job), None, job))
+
+        pods_with_workload = {pod.key for queued in linked for pod in queued.pods}
         groups: dict[tuple[str, str, bool], list[Pod]] = {}
-        for pod in self._living:
-            if is_gated(pod) and pod.key not in known and not pod.terminating:
+        for pod in self._unfinished_pods:
+            if is_gated(pod) and pod.key not in pods_with_workload and not pod.terminating:
                 group = pod.labels.get(GROUP_LABEL)
-                groups.setdefault((pod.namespace, group or pod.name, not group), []).append(pod)
-        return [*found, *(self._of_pods(None, pods) for pods in groups.values())]
+                # A pod outside any group stands alone, even if a group has the pod's name.
+                is_single_pod = not group
+                groups.setdefault((pod.namespace, group or pod.name, is_single_pod), []).append(pod)
+        return [*jobs, *(self._job_of_pods(None, pods) for pods in groups.values())]
 
     @cached_property
-    def _living(self) -> list[Pod]:
+    def _unfinished_pods(self) -> list[Pod]:
         return [pod for pod in self.snapshot.all(Pod).values() if not pod.terminal]
 
     @cached_property
-    def _pods(self) -> dict[Owner | None, list[Pod]]:
-        """The pods by each object above them, and by the Workload of their pod group."""
-        found: dict[Owner | None, list[Pod]] = {}
-        for owner, pods in pods_by_owner(self.snapshot).items():
-            for above in self._with_parents(owner) if owner else ():
-                found.setdefault(above, []).extend(pod for pod in pods if not pod.terminal)
-        for pod in self._living:
-            found[Owner.of(pod)] = [pod]
-            if group := pod.labels.get(GROUP_LABEL):
-                found.setdefault(Owner("Workload", pod.namespace, group), []).append(pod)
-        return found
+    def _pods_by_ancestor(self) -> dict[Owner | None, list[Pod]]:
+        """The unfinished pods, under every object through which a Workload may refer to them.
 
-    def _with_parents(self, owner: Owner) -> Iterator[Owner | None]:
+        These are a pod's owner and that owner's parent, the pod itself, and the Workload of its pod
+        group, which has the group's name.
+        """
+        by_ancestor: dict[Owner | None, list[Pod]] = {}
+        for owner, pods in pods_by_owner(self.snapshot).items():
+            if not owner:
+                continue
+            for ancestor in self._owner_and_parent(owner):
+                by_ancestor.setdefault(ancestor, []).extend(pod for pod in pods if not pod.terminal)
+        for pod in self._unfinished_pods:
+            by_ancestor[Owner.of(pod)] = [pod]
+            if group := pod.labels.get(GROUP_LABEL):
+                by_ancestor.setdefault(Owner("Workload", pod.namespace, group), []).append(pod)
+        return by_ancestor
+
+    def _owner_and_parent(self, owner: Owner) -> Iterator[Owner | None]:
+        """Yield `owner`, and its parent if Kueue may manage that instead, as a Job's JobSet."""
         yield owner
         if owner.kind == "RayCluster":  # KubeRay names it after its RayJob
             name = owner.name.rpartition("-")[0].removesuffix("-raycluster")
@@ -158,32 +191,46 @@ class QueuedIndex:
     def _find(self, owner: Owner) -> Object | None:
         return find_object(ObjectIdentity(*owner), self.snapshot)
 
-    def _link(self, workload: KueueWorkload) -> Queued:
+    def _job_of_workload(self, workload: KueueWorkload) -> Queued:
+        """Find the owner and the pods of a Workload. One without an owner stands for itself."""
         namespace = workload.namespace
-        references = workload.metadata.owner_references
-        itself = Owner("Workload", namespace, workload.name)
-        group = self._pods.get(itself, [])
-        reference = workload.metadata.controller or next(
-            (other for other in references if other.kind != "Pod"), next(iter(references), None)
-        )
+        workload_as_owner = Owner("Workload", namespace, workload.name)
+        group_pods = self._pods_by_ancestor.get(workload_as_owner, [])
+        reference = _main_owner_reference(workload)
         if reference is None:
-            return Queued(itself, workload, workload, tuple(group))
+            return Queued(workload_as_owner, workload, workload, tuple(group_pods))
         owner = Owner(reference.kind, namespace, reference.name)
-        pods = group or self._pods.get(owner, [])
+        pods = group_pods or self._pods_by_ancestor.get(owner, [])
         if reference.kind == "Pod" and pods:
-            return self._of_pods(workload, pods)
+            return self._job_of_pods(workload, pods)
         item = self._find(owner)
         if item and reference.uid and item.metadata.uid not in ("", reference.uid):
-            return Queued(itself, workload, workload)  # of an earlier job with the same name
+            # The Workload is left over from an earlier job with the same name.
+            return Queued(workload_as_owner, workload, workload)
         return Queued(owner, workload, item, tuple(pods), reference.api_version)
 
-    def _of_pods(self, workload: KueueWorkload | None, pods: Sequence[Pod]) -> Queued:
-        first = pods[0]
-        top = top_controller_of(first, self.snapshot) or OwnerReference("Pod", first.name)
-        owner = Owner(top.kind, first.namespace, top.name)
+    def _job_of_pods(self, workload: KueueWorkload | None, pods: Sequence[Pod]) -> Queued:
+        """Return the job for pods that Kueue gates, named after their topmost controller.
+
+        A group of pods without a controller is named after its Workload, or else its first pod.
+        """
+        first_pod = pods[0]
+        top = top_controller_of(first_pod, self.snapshot) or OwnerReference("Pod", first_pod.name)
+        owner = Owner(top.kind, first_pod.namespace, top.name)
         if top.kind == "Pod" and workload is not None and len(pods) > 1:
-            owner = Owner("Workload", first.namespace, workload.name)
+            owner = Owner("Workload", first_pod.namespace, workload.name)
         return Queued(owner, workload, self._find(owner), tuple(pods))
+
+
+def _main_owner_reference(workload: KueueWorkload) -> OwnerReference | None:
+    """Return the Workload's controller, or else its first owner, preferring one that is no pod."""
+    if controller := workload.metadata.controller:
+        return controller
+    references = workload.metadata.owner_references
+    for reference in references:
+        if reference.kind != "Pod":
+            return reference
+    return references[0] if references else None
 
 
 def is_gated(pod: Pod) -> bool:
@@ -193,30 +240,36 @@ def is_gated(pod: Pod) -> bool:
 
 def waits_for_kueue(job: Job) -> bool:
     """Return whether a Job names a queue and is suspended, or would be once it is created."""
+    # A Job without a uid comes from a manifest. Kueue's webhook suspends it when it is created.
     is_new = not job.metadata.uid and not job.status.active
     return QUEUE_LABEL in job.metadata.labels and (job.suspended or is_new) and not job.has_ended
 
 
 def pod_set_of(item: Workload) -> PodSet:
-    """Return the pod set that Kueue makes of all pods of a workload."""
-    stated = item.metadata.annotations.get(MIN_PARALLELISM, "")
-    least = parse_integer(stated) if integration_of(item.kind).suspends else None
-    return PodSet(count=item.resumed().replicas, min_count=least, template=item.template)
+    """Return the pod set that Kueue makes of all pods of a Job, a Deployment or the like."""
+    # With this annotation, Kueue may admit a job with fewer pods, which is "partial admission".
+    min_parallelism = item.metadata.annotations.get(MIN_PARALLELISM, "")
+    min_count = parse_integer(min_parallelism) if integration_of(item.kind).suspends else None
+    return PodSet(count=item.resumed().replicas, min_count=min_count, template=item.template)
+
+
+def _pod_priority_class(name: str, snapshot: Snapshot) -> PriorityClass | None:
+    """Return the PriorityClass with this name, or the global default if the name is empty."""
+    for priority_class in snapshot.all(PriorityClass).values():
+        matches = priority_class.name == name if name else priority_class.global_default
+        if matches:
+            return priority_class
+    return None
 
 
 def planned_workload(
     kind: str, metadata: ObjectMeta, pod_sets: Sequence[PodSet], snapshot: Snapshot
 ) -> KueueWorkload:
     """Return the Workload that Kueue would make for an object that is not created yet."""
-    by_label = snapshot.get(api.WorkloadPriorityClass, metadata.labels.get(PRIORITY_LABEL, ""))
-    name = pod_sets[0].template.spec.priority_class_name
-    classes = snapshot.all(PriorityClass).values()
-    by_pod = (
-        priority_class
-        for priority_class in classes
-        if (priority_class.name == name if name else priority_class.global_default)
-    )
-    priority = by_label or next(by_pod, None)
+    # Kueue takes the priority from the labelled WorkloadPriorityClass, or else from the pods.
+    labelled = snapshot.get(api.WorkloadPriorityClass, metadata.labels.get(PRIORITY_LABEL, ""))
+    pod_class_name = pod_sets[0].template.spec.priority_class_name
+    priority = labelled or _pod_priority_class(pod_class_name, snapshot)
     queue = metadata.labels.get(QUEUE_LABEL, "default")
     return KueueWorkload(
         metadata=ObjectMeta(
@@ -224,7 +277,7 @@ def planned_workload(
             namespace=metadata.namespace,
             annotations=metadata.annotations,
             owner_references=(OwnerReference(kind, metadata.name, controller=True),),
-            creation_timestamp=_LAST,
+            creation_timestamp=_FAR_FUTURE,
         ),
         spec=api.KueueWorkloadSpec(tuple(pod_sets), queue, priority.value if priority else 0),
     )

@@ -1,4 +1,11 @@
-"""Leads about actors: whether one is broken, absent, or alive but idle."""
+"""Says what is wrong with the component that a pod waits for: it is broken, absent or idle.
+
+An "actor" is the component that should provide what a pod needs, such as the provisioner of its
+volume. Each function here turns the state of an actor into a `Lead`, a finding such as "DaemonSet
+kube-system/cilium keeps crashing". A lead with `in_headline` appears in the answer's first
+sentence, and its rows are labelled lines below. If the actor's own pod is Pending, that pod is
+investigated in turn.
+"""
 
 from collections.abc import Callable, Iterator
 from functools import partial
@@ -32,36 +39,45 @@ from kschedx.model.cluster.start_progress import StartProgress
 from kschedx.model.cluster.statements import Origin
 
 Follow = Callable[[Pod | Workload], "Followed | Literal['circle'] | None"]
-"""Investigates another pod or workload. The result is None at the maximum depth, and "circle"
-for one from which the investigation has come.
+"""A function that investigates the pod or the workload of an actor.
+
+It returns None if the investigation can go no deeper, and "circle" if that pod or workload is
+already being investigated.
 """
 _CAN_DEADLOCK: Final = (NeedKind.VOLUME, NeedKind.WEBHOOK)
+"""The needs that an actor's own pods may have too, so that the actor can never start."""
 CIRCLE: Final = "circle"
-"""The code of a lead back to a pod from which the investigation has come. It is never shown."""
+"""The code of a lead that points back to a pod already under investigation. It is never shown."""
 
 
 class Followed(Record):
     """What the investigation of another pod or workload has found."""
 
     lead: Lead
-    """Its diagnosis, with its own leads behind it."""
+    """The diagnosis of that pod or workload as a lead, with its own leads in `because`."""
     traced: TracedDiagnosis
+    """The full result: the diagnosis with its evidence."""
     is_sure: bool
-    """Whether that explains why a pod is Pending, or why a workload lacks pods."""
+    """Whether the diagnosis explains why the pod is Pending, or why the workload lacks pods."""
 
 
 def lead_about(actor: Actor, evidence: Evidence, follow: Follow) -> Lead | None:
-    """Return what is the matter with an actor; None if nothing is, or if its time is not up."""
+    """Return a lead if an actor has a broken pod, lacks a pod, or does not renew its Lease.
+
+    Return None if the actor shows none of these faults.
+    """
     program = actor.program
     pod = actor.pod
     lease = actor.lease
     if program is not None and pod is not None and actor.is_broken:
-        return _broken_pod(actor, program, pod, evidence, follow)
+        return _lead_about_broken_pod(actor, program, pod, evidence, follow)
     if program is not None and actor.lacks_pod:
-        return _without_pod(actor, program, evidence, follow)
+        return _lead_about_missing_pod(actor, program, evidence, follow)
     if lease is not None and (fault := fault_of(lease, evidence.cluster)):
-        report = Row.of(Label.FOUND, fault.clause(f"Lease {lease.namespace}/{lease.name}"))
-        lead = _lead("actor-absent", actor, evidence, "does not renew its Lease", report)
+        row = Row.of(Label.FOUND, fault.clause(f"Lease {lease.namespace}/{lease.name}"))
+        lead = _lead_about_silent_actor(
+            "actor-absent", actor, evidence, "does not renew its Lease", row
+        )
         return replace(lead, source=fault.source)
     return None
 
@@ -72,22 +88,28 @@ def lead_about_idle(actor: Actor, evidence: Evidence) -> Lead:
     lease = actor.lease
     rows: list[Row] = []
     if pod is not None:
-        ready = f"pod {evidence.name(pod.key)}{actor.on_node} is Ready"
-        rows.append(Row(Label.FOUND, ready, source=Origin.of(pod, "status")))
+        text = f"pod {evidence.name(pod.key)}{actor.on_node} is Ready"
+        rows.append(Row(Label.FOUND, text, source=Origin.of(pod, "status")))
+    # The identity of a Lease's holder is often "NAME_ID".
     if lease is not None and (holder := lease.spec.holder_identity.partition("_")[0]):
-        holds = f"{holder} holds Lease {lease.name}, and renews it"
+        text = f"{holder} holds Lease {lease.name}, and renews it"
         source = Origin.of(lease, "spec")
-        rows.append(Row(Label.FOUND, holds, source=source, is_detail=pod is not None))
+        rows.append(Row(Label.FOUND, text, source=source, is_detail=pod is not None))
     if rows:
-        return _lead("actor-idle", actor, evidence, "runs but is overdue", *rows)
+        return _lead_about_silent_actor("actor-idle", actor, evidence, "runs but is overdue", *rows)
+    # Neither a pod nor a Lease of the actor was found, so all that is known is that it is late.
     if Lease.kind_name in evidence.snapshot.unread and not actor.need.duty.per_node:
         rows.append(Row(Label.UNSURE, f"whether {actor.name} has a leader: Leases were not read"))
-    lead = _lead("actor-unknown", actor, evidence, "is overdue", *rows)
+    lead = _lead_about_silent_actor("actor-unknown", actor, evidence, "is overdue", *rows)
     return replace(lead, certainty=Certainty.POSSIBLE)
 
 
 def lead_about_itself(actor: Actor, evidence: Evidence) -> Lead | None:
-    """Return a lead if a workload waits for storage or a webhook that only it could provide."""
+    """Return a lead if a workload waits for storage or a webhook that only it could provide.
+
+    The waiting pod must be a part of `actor`. Return None if there is no such deadlock, for example
+    because another of the actor's pods is Ready.
+    """
     need = actor.need
     program = actor.program
     if program is None or actor.state is ActorState.READY or need.kind not in _CAN_DEADLOCK:
@@ -111,37 +133,47 @@ def lead_about_itself(actor: Actor, evidence: Evidence) -> Lead | None:
 
 
 def missing_machine(evidence: Evidence) -> Iterator[Lead]:
-    """Yield a lead if the pod has no node, or lacks one that is reported to run without a Node."""
+    """Yield a lead for each machine that seems to run, but has not registered as a Node.
+
+    Such machines matter only if the cluster has no nodes at all, or if a scale-up is overdue.
+    """
     cluster = evidence.cluster
-    lead = partial(Lead, certainty=Certainty.SEEN, in_headline=True)
-    is_overdue = evidence.scale_up is not None and evidence.scale_up.overdue
-    is_lost = not cluster.nodes and "no nodes available" in quoted_reason(evidence.pod)
-    is_lost |= evidence.situation is Situation.NO_NODES
-    for name, report in missing_machines(cluster, starting=True) if is_overdue or is_lost else ():
-        if name and is_lost:
-            found = lead("node-unregistered", f"Node {name}", f"{name} has a Lease but no Node")
-        elif not name:
-            found = lead("node-unregistered", "an instance", "an instance has not registered")
+    is_scale_up_overdue = evidence.scale_up is not None and evidence.scale_up.overdue
+    has_no_nodes = not cluster.nodes and "no nodes available" in quoted_reason(evidence.pod)
+    has_no_nodes |= evidence.situation is Situation.NO_NODES
+    if not (is_scale_up_overdue or has_no_nodes):
+        return
+    unregistered = partial(Lead, "node-unregistered", certainty=Certainty.SEEN, in_headline=True)
+    for name, report in missing_machines(cluster, starting=True):
+        if not name:  # Cluster Autoscaler only counts its unregistered instances
+            lead = unregistered("an instance", "an instance has not registered")
             outlook = waiting_outlook("a new node has joined")
-            found = replace(found, wanted=DUTIES[NeedKind.NODE].wanted, outlook=outlook)
+            lead = replace(lead, wanted=DUTIES[NeedKind.NODE].wanted, outlook=outlook)
+        elif has_no_nodes:
+            lead = unregistered(f"Node {name}", f"{name} has a Lease but no Node")
         else:
             continue
         yield replace(
-            found,
+            lead,
             source=report.source,
             rows=(Row.of(Label.FOUND, report),),
             facts=LeadFacts(evidence, node=name),
         )
 
 
-def _lead(code: str, actor: Actor, evidence: Evidence, state: str, *rows: Row) -> Lead:
-    """Return a lead about an actor that is not known to have a broken pod."""
+def _lead_about_silent_actor(
+    code: str, actor: Actor, evidence: Evidence, state: str, *rows: Row
+) -> Lead:
+    """Return a lead about an actor that is not known to have a broken pod.
+
+    `state` continues a sentence that begins with the actor's name, as "is overdue" does.
+    """
     need = actor.need
     name = actor.name
     if need.overdue:
-        late = f"{name} has had {format_age(need.waited or 0)} to {need.task}"
+        text = f"{name} has had {format_age(need.waited or 0)} to {need.task}"
         # The headline says for how long a scheduler has been silent.
-        rows = Row(Label.FOUND, late, is_detail=need.kind is NeedKind.DECISION), *rows
+        rows = Row(Label.FOUND, text, is_detail=need.kind is NeedKind.DECISION), *rows
     return Lead(
         code,
         name,
@@ -157,8 +189,14 @@ def _lead(code: str, actor: Actor, evidence: Evidence, state: str, *rows: Row) -
     )
 
 
-def _broken(actor: Actor, program: Program, evidence: Evidence, state: str, report: Row) -> Lead:
-    """Return the lead about a broken program, which is surely the actor only if that is seen."""
+def _lead_about_broken_program(
+    actor: Actor, program: Program, evidence: Evidence, state: str, report: Row
+) -> Lead:
+    """Return the lead about a broken program.
+
+    `state` is a predicate such as "keeps crashing", and `report` is the row with the details. The
+    lead says what the program should do only if it is certain that the program is the actor.
+    """
     need = actor.need
     name = actor_title(actor, program)
     lead = Lead(
@@ -177,102 +215,116 @@ def _broken(actor: Actor, program: Program, evidence: Evidence, state: str, repo
     )
     if actor.certainty is not Certainty.SEEN:
         return lead
-    role = Row(Label.WHY, f"{name} should {need.task}", is_detail=True)
-    return replace(lead, rows=(report, role), outlook=waiting_outlook(f"{name} works"))
+    role_row = Row(Label.WHY, f"{name} should {need.task}", is_detail=True)
+    return replace(lead, rows=(report, role_row), outlook=waiting_outlook(f"{name} works"))
 
 
 def actor_title(actor: Actor, program: Program) -> str:
     """Return the well-known name of an actor, or else that of its workload."""
-    is_famous = actor.known.lease and actor.certainty is Certainty.SEEN
-    return actor.known.name if is_famous else program.title()
+    is_well_known = actor.known.lease and actor.certainty is Certainty.SEEN
+    return actor.known.name if is_well_known else program.title()
 
 
-def _broken_pod(
+def _lead_about_broken_pod(
     actor: Actor, program: Program, pod: Pod, evidence: Evidence, follow: Follow
 ) -> Lead:
+    """Return the lead about an actor whose pod is not Ready. A Pending pod is investigated too."""
     fault = fault_of(pod, evidence.cluster)
     assert fault is not None
     subject = f"pod {pod.key}{actor.on_node}"
-    lead = partial(_broken, actor, program, evidence, fault.state)
-    report = Row.of(Label.FOUND, fault.clause(subject))
-    if fault.container or not pod.pending:
-        found = lead(report)
+    lead_with_row = partial(_lead_about_broken_program, actor, program, evidence, fault.state)
+    row = Row.of(Label.FOUND, fault.clause(subject))
+    has_crashed = bool(fault.container)
+    if has_crashed or not pod.pending:
+        lead = lead_with_row(row)
         age = evidence.seconds_since(pod.metadata.creation_timestamp)
-        is_new = not (fault.container or pod.terminal) and age and age < RETRY_SECONDS
-        return _only_starts(found) if is_new else found
-    deeper = follow(pod)
-    if deeper is None:
-        return lead(report)
-    if isinstance(deeper, str):
-        return replace(lead(report), code=CIRCLE, in_headline=False)
-    adds = fault.state == IS_PENDING and deeper.is_sure  # "cannot pull its image" says enough
-    if adds:
-        report = _cause_row(f"{subject} is Pending", deeper.lead)
-    found = _with_deeper(lead(report), deeper, in_headline=adds)
+        is_starting = not (has_crashed or pod.terminal) and age and age < RETRY_SECONDS
+        return _as_merely_starting(lead) if is_starting else lead
+
+    followed = follow(pod)
+    if followed is None:
+        return lead_with_row(row)
+    if isinstance(followed, str):  # "circle"
+        return replace(lead_with_row(row), code=CIRCLE, in_headline=False)
+    # A state such as "cannot pull its image" says enough, but "is Pending" calls for a reason.
+    adds_reason = fault.state == IS_PENDING and followed.is_sure
+    if adds_reason:
+        row = _cause_row(f"{subject} is Pending", followed.lead)
+    lead = _with_diagnosis_behind(lead_with_row(row), followed, in_headline=adds_reason)
     calendar = evidence.cluster.calendar
     progress = pod.spec.node_name and StartProgress.of(pod, evidence.snapshot, calendar)
-    return (
-        _only_starts(found)
-        if progress and progress.is_starting_normally and progress.seconds
-        else found
-    )
+    if progress and progress.is_starting_normally and progress.seconds:
+        return _as_merely_starting(lead)
+    return lead
 
 
 def _cause_row(symptom: str, cause: Lead) -> Row:
     return Row(Label.FOUND, f"{symptom}: {cause.message}", source=cause.source)
 
 
-def _only_starts(lead: Lead) -> Lead:
-    """Return a lead without its blame, as the actor's pod is new."""
+def _as_merely_starting(lead: Lead) -> Lead:
+    """Turn the lead about a broken actor into a mere hint, because its pod is still starting."""
     outlook = waiting_outlook(f"the new pod of {lead.subject} has started")
     lead = replace(lead, code="actor-starting", certainty=Certainty.POSSIBLE, in_headline=False)
     return replace(lead, outlook=outlook)
 
 
-def _with_deeper(lead: Lead, deeper: Followed, *, in_headline: bool) -> Lead:
-    """Add the diagnosis behind a lead, with its own leads."""
-    because = tuple(each for each in deeper.lead.because if each.code != CIRCLE)
-    diagnosis = replace(deeper.lead, because=because, in_headline=in_headline)
-    facts = lead.facts and replace(lead.facts, followed=deeper.traced)
+def _with_diagnosis_behind(lead: Lead, followed: Followed, *, in_headline: bool) -> Lead:
+    """Return `lead` with the diagnosis of the actor's own pod or workload as its reason.
+
+    `in_headline` says whether that diagnosis belongs in the answer's first sentence too.
+    """
+    further_leads = tuple(further for further in followed.lead.because if further.code != CIRCLE)
+    diagnosis = replace(followed.lead, because=further_leads, in_headline=in_headline)
+    facts = lead.facts and replace(lead.facts, followed=followed.traced)
     lead = replace(lead, because=(diagnosis,), facts=facts)
     return replace(lead, rows=(*lead.rows, *lead.behind.rows)) if lead.behind else lead
 
 
-def _without_pod(actor: Actor, program: Program, evidence: Evidence, follow: Follow) -> Lead:
-    """Return why an actor has no pod at all, or none for the nodes that need it."""
+def _lead_about_missing_pod(
+    actor: Actor, program: Program, evidence: Evidence, follow: Follow
+) -> Lead:
+    """Return the lead on why an actor has no pod at all, or none for the nodes that need it."""
     workload = program.workload
     name = actor_title(actor, program)
     node = evidence.cluster.nodes.get(actor.node)
-    state = f"has no pod{actor.on_node}"
-    lead = partial(_broken, actor, program, evidence)
+    no_pod = f"has no pod{actor.on_node}"
+    make_lead = partial(_lead_about_broken_program, actor, program, evidence)
     if workload and workload.one_per_node and node and (excluded := why_excluded(workload, node)):
-        why = excluded[0]
+        reason, _ = excluded
         if RequiredNodeAffinity.of(Pod(spec=workload.template.spec)).matches(node):
-            state, why = why, state
-        if meant := misspelt_taint(workload, node, evidence):
-            why = f"tolerates {meant.right}"
-        found = lead(state, Row(Label.FOUND, f"{name} {why}"))
+            # The DaemonSet selects the node, so the obstacle, such as a taint, is the main news.
+            state = reason
+            detail = no_pod
+        else:
+            state = no_pod
+            detail = reason
+        if correction := misspelt_taint(workload, node, evidence):
+            detail = f"tolerates {correction.right}"
+        lead = make_lead(state, Row(Label.FOUND, f"{name} {detail}"))
     elif workload is None:
-        found = lead(state, Row(Label.FOUND, f"{name} has pods only on other nodes"))
+        lead = make_lead(no_pod, Row(Label.FOUND, f"{name} has pods only on other nodes"))
     else:
-        deeper = follow(workload)
-        if isinstance(deeper, Followed) and deeper.is_sure:
-            report = _cause_row(f"{name} has no pod", deeper.lead)
-            return _with_deeper(lead(state, report), deeper, in_headline=True)
-        found = lead(state, Row(Label.FOUND, f"{name} {state}", is_detail=True))
+        followed = follow(workload)
+        if isinstance(followed, Followed) and followed.is_sure:
+            row = _cause_row(f"{name} has no pod", followed.lead)
+            return _with_diagnosis_behind(make_lead(no_pod, row), followed, in_headline=True)
+        lead = make_lead(no_pod, Row(Label.FOUND, f"{name} {no_pod}", is_detail=True))
     if actor.need.certain:
-        return found
-    doubt = Row(Label.UNSURE, f"{found.message}, which may be the cause")
-    found = replace(found, rows=(doubt, *(row.as_detail() for row in found.rows)))
-    return replace(found, certainty=Certainty.POSSIBLE, in_headline=False, outlook=None)
+        return lead
+    # The actor may avoid these nodes on purpose, so the lead is only a doubt.
+    doubt = Row(Label.UNSURE, f"{lead.message}, which may be the cause")
+    lead = replace(lead, rows=(doubt, *(row.as_detail() for row in lead.rows)))
+    return replace(lead, certainty=Certainty.POSSIBLE, in_headline=False, outlook=None)
 
 
-def misspelt_taint(item: Workload, node: NodeView, evidence: Evidence) -> MeantTaint | None:
-    """Return the correction of the node's taint, if nothing else keeps the DaemonSet off it."""
-    for taint in untolerated_taints(node.node.spec.taints, all_tolerations(item))[:1]:
-        meant = MeantTaint.of(taint, item.template.spec, evidence.cluster)
-        if meant and not why_excluded(
-            item, meant.apply_to_cluster(evidence.cluster).nodes[node.name]
-        ):
-            return meant
-    return None
+def misspelt_taint(daemon_set: Workload, node: NodeView, evidence: Evidence) -> MeantTaint | None:
+    """Return the corrected taint if only a misspelt taint keeps the DaemonSet off the node."""
+    taints = untolerated_taints(node.node.spec.taints, all_tolerations(daemon_set))
+    if not taints:
+        return None
+    correction = MeantTaint.of(taints[0], daemon_set.template.spec, evidence.cluster)
+    if not correction:
+        return None
+    corrected_node = correction.apply_to_cluster(evidence.cluster).nodes[node.name]
+    return None if why_excluded(daemon_set, corrected_node) else correction

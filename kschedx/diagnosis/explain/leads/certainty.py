@@ -1,4 +1,8 @@
-"""How sure a lead or the search for an actor is."""
+"""The degrees of certainty with which an answer blames something for a stuck pod.
+
+A "lead" is a finding on whose fault a problem is, such as a crashing CSI driver. Its certainty
+decides whether the answer states it as a fact, or only asks the user to check it.
+"""
 
 import enum
 
@@ -7,7 +11,7 @@ class Certainty(enum.StrEnum):
     """How sure it is that a lead has to do with the diagnosis."""
 
     SEEN = "seen"
-    """The objects state it, or a well-known product is identified."""
+    """The cluster's objects show the connection, or a well-known product is identified."""
     PROBABLE = "probable"
-    """It follows from names or from a comparison."""
+    """The connection is inferred from similar names or from a comparison."""
     POSSIBLE = "possible"

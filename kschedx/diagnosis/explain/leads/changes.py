@@ -1,4 +1,9 @@
-"""Which changes of a pod template can cause what is wrong with a pod."""
+"""Decides which changes of a pod template can explain why a new pod is stuck.
+
+A rollout often changes several fields at once. If the new pod cannot pull its image, a new `image`
+is a suspect, while a new toleration is not. The tables here map each symptom to a regular
+expression for field paths such as "containers[web].image".
+"""
 
 import re
 from collections.abc import Iterable, Iterator, Mapping
@@ -13,9 +18,10 @@ from kschedx.model.ecosystem.kubelet import IMAGE_ERRORS, SANDBOX_EVENTS, VOLUME
 from kschedx.replay.engine.causes import claims, neighbours, placement, room
 from kschedx.replay.engine.causes.cause import Cause
 
-_NODE_RULES: Final = paths_of_rules(*NODE_RULES, RuleKind.RUNTIME_CLASS)
-_REJECTIONS: Final[Mapping[type[Cause], str]] = {
-    placement.NodeAffinityMismatch: _NODE_RULES,
+_NODE_RULE_PATHS: Final = paths_of_rules(*NODE_RULES, RuleKind.RUNTIME_CLASS)
+"""A pattern for the fields that decide which nodes a pod may use."""
+_PATHS_BY_REJECTION: Final[Mapping[type[Cause], str]] = {
+    placement.NodeAffinityMismatch: _NODE_RULE_PATHS,
     placement.UntoleratedTaint: paths_of_rules(RuleKind.TOLERATION),
     neighbours.NoPodToBeNear: paths_of_rules(RuleKind.POD_AFFINITY),
     neighbours.PodToBeApartFrom: paths_of_rules(RuleKind.ANTI_AFFINITY),
@@ -25,27 +31,43 @@ _REJECTIONS: Final[Mapping[type[Cause], str]] = {
     room.InsufficientResource: paths_of_rules(RuleKind.PRIORITY_CLASS, RuleKind.RUNTIME_CLASS),
     claims.ClaimCause: paths_of_rules(RuleKind.CLAIM),
 }
-"""For a cause on a node, the paths of the fields that lead to it, apart from the requests."""
-_ERRORS: Final = {
+"""For each reason why a node rejects a pod, a pattern for the fields that can cause it.
+
+Resource requests are not listed, because their paths depend on the resource that is short.
+"""
+_PATHS_BY_ERROR: Final = {
     tuple(IMAGE_ERRORS): r"\.image$|imagePull|^serviceAccount",
     VOLUME_EVENTS: "^volumes|fsGroup|^serviceAccount",
     SANDBOX_EVENTS: r"^host|hostPort|securityContext|^annotations|^dns|limits\.|resourceClaims",
 }
-"""For the reasons of an error on the pod's node, the paths of the fields that lead to it."""
-_FOR_THE_SCHEDULER: Final = "|".join(field.name for field in fields_with(Trait.ONLY_FOR_SCHEDULER))
-_NOT_FOR_THE_SCHEDULER: Final = f"^(?!{_FOR_THE_SCHEDULER})"
+"""For the reasons of each kind of error on a node, a pattern for the fields that can cause it."""
+_SCHEDULER_ONLY_FIELDS: Final = "|".join(
+    field.name for field in fields_with(Trait.ONLY_FOR_SCHEDULER)
+)
+_RUNTIME_PATHS: Final = f"^(?!{_SCHEDULER_ONLY_FIELDS})"
+"""A pattern for all fields except those that only the scheduler reads."""
 
 
 def suspects(
-    changes: Iterable[TemplateFieldChange], evidence: Evidence, text: str
+    changes: Iterable[TemplateFieldChange], evidence: Evidence, error_text: str
 ) -> list[TemplateFieldChange]:
-    """Return the changes that can cause the symptom. Those that `text` names come first."""
-    is_placed = evidence.pod.spec.node_name or evidence.subject is not None
-    kept = (c for c in changes if can_cause(c, evidence) or (is_placed and is_named(c, text)))
+    """Return the changes that can cause the pod's problem, the most likely first.
+
+    Those that `error_text` mentions come first, then new images. Among equals, changes with hidden
+    values come last.
+    """
+    # For a pod that has no node, a mere mention is not enough: the rejections of the nodes show
+    # which fields matter.
+    mention_counts = evidence.pod.spec.node_name or evidence.subject is not None
+    possible_causes = [
+        change
+        for change in changes
+        if can_cause(change, evidence) or (mention_counts and is_named(change, error_text))
+    ]
     return sorted(
-        kept,
+        possible_causes,
         key=lambda change: (
-            not is_named(change, text),
+            not is_named(change, error_text),
             not change.path.endswith(".image"),
             HIDDEN in (change.before, change.after),
         ),
@@ -53,10 +75,10 @@ def suspects(
 
 
 def is_named(change: TemplateFieldChange, text: str) -> bool:
-    """Return whether the text has the new value, or the resource whose request has changed."""
+    """Return whether `text` mentions a change: its new value, or for a request, the resource."""
     value = change.path.rpartition("requests.")[2] if "requests." in change.path else change.after
-    word = rf"(?<![\w.-]){re.escape(value)}(?![\w-])"
-    return change.after not in ("", HIDDEN) and bool(re.search(word, text))
+    whole_word = rf"(?<![\w.-]){re.escape(value)}(?![\w-])"
+    return change.after not in ("", HIDDEN) and bool(re.search(whole_word, text))
 
 
 def can_cause(change: TemplateFieldChange, evidence: Evidence) -> bool:
@@ -65,18 +87,25 @@ def can_cause(change: TemplateFieldChange, evidence: Evidence) -> bool:
 
 
 def _deciding_fields(evidence: Evidence) -> Iterator[str]:
-    if evidence.subject is not None:
+    """Yield patterns for the paths of the fields that matter at the step where the pod fails."""
+    if evidence.subject is not None:  # the question is about a whole workload
         # A Pending pod has a diagnosis of its own, and a refusal names its reason.
         if evidence.subject.state.pending or evidence.subject.state.not_created:
             return
-        yield _NOT_FOR_THE_SCHEDULER
+        yield _RUNTIME_PATHS
     elif not evidence.pod.spec.node_name:
-        yield from (paths for kind, paths in _REJECTIONS.items() if evidence.causes.all(kind))
+        yield from (
+            paths for kind, paths in _PATHS_BY_REJECTION.items() if evidence.causes.all(kind)
+        )
         for cause in evidence.causes.examples(room.InsufficientResource):
             yield rf"\bresources\.\w+\.{re.escape(cause.resource)}$"
     elif evidence.progress is not None or not evidence.pod.pending:
         symptom = evidence.progress.symptom if evidence.progress is not None else None
-        known = (
-            paths for reasons, paths in _ERRORS.items() if symptom and symptom.reason in reasons
+        patterns = (
+            paths
+            for reasons, paths in _PATHS_BY_ERROR.items()
+            if symptom and symptom.reason in reasons
         )
-        yield from (next(known, _NOT_FOR_THE_SCHEDULER), _NODE_RULES)
+        yield next(patterns, _RUNTIME_PATHS)
+        # A changed rule may have sent the pod to a node on which it cannot start.
+        yield _NODE_RULE_PATHS

@@ -1,9 +1,15 @@
-"""Leads from comparisons: with what exists, the previous revision, the template and other pods."""
+"""Finds out why a pod is stuck by comparing it with things that work.
+
+Each finding is a `Lead`, which the answer adds to the diagnosis. A missing Secret is compared with
+the names that exist ("Secret db-pass exists"). A failing pod is compared with the other pods on its
+node, with its owner's current template, and with the previous revision ("revision 7 changed the
+image"). A lead with `in_headline` appears in the answer's first sentence.
+"""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from operator import attrgetter
 from typing import Final, NamedTuple
 
@@ -38,6 +44,7 @@ from kschedx.model.cluster.ownership import Owner, ordinal_of, owner_of, pods_by
 from kschedx.model.cluster.programs import programs_of
 from kschedx.model.cluster.revisions import (
     HIDDEN,
+    TemplateFacts,
     TemplateFieldChange,
     changes_since,
     is_first_of_revision,
@@ -54,11 +61,13 @@ from kschedx.model.ecosystem.event_phrases import Meaning
 from kschedx.model.ecosystem.kubelet import IMAGE_ERRORS
 from kschedx.model.ecosystem.pod_replacement import REPLACEMENTS
 from kschedx.model.snapshot.admission.requirements import requirements_of
+from kschedx.model.snapshot.snapshot import Snapshot
 
-_OF_A_JOB: Final = lazy_compile(
+_COMPARABLE_JOB_FIELDS: Final = lazy_compile(
     r"\bresources\.|image$|claimName|^(nodeSelector|affinity|tolerations)"
 )
-_VAGUE: Final = (
+"""Matches the paths of the fields in which a Job's template is compared with its CronJob's."""
+_VAGUE_MEANINGS: Final = (
     None,
     Meaning.TIMED_OUT,
     Meaning.UNREACHABLE,
@@ -66,8 +75,11 @@ _VAGUE: Final = (
     Meaning.FORBIDDEN,
     Meaning.DENIED,
 )
-"""The meanings of errors that do not say whether the node or the pod is at fault."""
-_PLACES: Final = {
+"""The meanings of errors that do not say whether the node or the pod is at fault.
+
+None stands for an error whose text kschedx does not recognize.
+"""
+_REFERENCE_POINTERS: Final = {
     "Secret": r"secretName|(secret(Key)?Ref|secret|imagePullSecrets/\d+)/name",
     "ConfigMap": r"configMap((Key)?Ref)?/name",
     "key": r"\w+KeyRef/key",
@@ -75,172 +87,202 @@ _PLACES: Final = {
     "PriorityClass": "priorityClassName",
     "RuntimeClass": "runtimeClassName",
 }
-"""The fields of a pod's spec that name an object of each kind."""
+"""For each kind of object, a pattern for the JSON pointers at which a pod's spec names one."""
 
 
 def similar_object(need: Need, evidence: Evidence) -> Lead | None:
-    """Return a lead if an object exists whose name is almost that of a missing one."""
+    """Return a lead if an object exists whose name is almost that of the one that a pod lacks."""
     kind = need.object_kind
-    name = need.object_name
-    users = _existing(kind, evidence)
-    is_class = kind in (PriorityClass.kind_name, RuntimeClass.kind_name)
-    meant = "".join(near_names(name, users)[:1]) if is_class else likely_intended_name(name, users)
-    needed = requirements_of(evidence.pod, evidence.snapshot) or ()
-    if not meant or any((each.kind, each.name, each.key) == (kind, meant, "") for each in needed):
+    missing_name = need.object_name
+    user_by_name = _existing_names(kind, evidence)
+    if kind in (PriorityClass.kind_name, RuntimeClass.kind_name):
+        # For a class, a variant of the name counts too, and not only a typo.
+        meant = next(iter(near_names(missing_name, user_by_name)), "")
+    else:
+        meant = likely_intended_name(missing_name, user_by_name)
+    requirements = requirements_of(evidence.pod, evidence.snapshot) or ()
+    if not meant:
         return None
-    exists = f"{'the key' if kind == 'key' else kind} {meant} exists"
+    if any((used.kind, used.name, used.key) == (kind, meant, "") for used in requirements):
+        return None  # the pod refers to both names, so one is no misspelling of the other
+    user = user_by_name[meant]
     return Lead(
         "similar-name",
         f"{kind} {meant}",
-        exists,
+        f"{'the key' if kind == 'key' else kind} {meant} exists",
         Certainty.PROBABLE,
-        rows=(Row(Label.FOUND, f"{users[meant]} uses {meant}"),) if users[meant] else (),
+        rows=(Row(Label.FOUND, f"{user} uses {meant}"),) if user else (),
         in_headline=True,
-        facts=LeadFacts(evidence, meant=MeantValue(kind, name, meant, _PLACES[kind])),
+        facts=LeadFacts(
+            evidence, meant=MeantValue(kind, missing_name, meant, _REFERENCE_POINTERS[kind])
+        ),
     )
 
 
-def _existing(kind: str, evidence: Evidence) -> dict[str, str]:
-    """Return the names of a kind's objects, each with a workload that shows it to exist.
+def _existing_names(kind: str, evidence: Evidence) -> dict[str, str]:
+    """Map the names of the existing objects of a kind to words for a workload that uses each.
 
-    Secrets are never listed. That one exists is known from the Ready pods that need it.
+    kschedx never lists Secrets, so it infers that one exists from the Ready pods that need it. The
+    value is empty for an object that is known only from the snapshot.
     """
     snapshot = evidence.snapshot
-    found = dict[str, str]()
-    for listed in (PriorityClass, RuntimeClass):
-        if kind == listed.kind_name:
-            return dict.fromkeys(snapshot.all(listed), "")
+    namespace = evidence.pod.namespace
+    for class_kind in (PriorityClass, RuntimeClass):
+        if kind == class_kind.kind_name:
+            return dict.fromkeys(snapshot.all(class_kind), "")
+    user_by_name: dict[str, str] = {}
     if kind == ServiceAccount.kind_name:
-        accounts = snapshot.in_namespace(ServiceAccount, evidence.pod.namespace).values()
-        found = {account.name: "" for account in accounts}
+        accounts = snapshot.in_namespace(ServiceAccount, namespace).values()
+        user_by_name = {account.name: "" for account in accounts}
     for program in programs_of(snapshot):
-        workload = program.workload if program.namespace == evidence.pod.namespace else None
-        if workload is not None and any(pod.ready for pod in program.pods):
-            facts = template_facts(workload, snapshot)
-            title = program.title(program.namespace)
-            found |= {
-                used[len(kind) + 1 :]: title for used in facts.uses if used.startswith(f"{kind}/")
-            }
-            former = (change for change in facts.changes if kind_referred_to(change.path) == kind)
-            found |= {change.before: "the previous revision" for change in former if change.before}
-    return found
+        if program.namespace != namespace or program.workload is None:
+            continue
+        if not any(pod.ready for pod in program.pods):
+            continue
+        facts = template_facts(program.workload, snapshot)
+        user_by_name |= _names_used_in_template(kind, facts, program.title(namespace))
+    return user_by_name
+
+
+def _names_used_in_template(kind: str, facts: TemplateFacts, workload_title: str) -> dict[str, str]:
+    """Map the names that a workload's current and previous template use to words for the user."""
+    user_by_name = {}
+    for reference in facts.uses:  # such as "Secret/tls"
+        if reference.startswith(f"{kind}/"):
+            user_by_name[reference.removeprefix(f"{kind}/")] = workload_title
+    for change in facts.changes:
+        if kind_referred_to(change.path) == kind and change.before:
+            user_by_name[change.before] = "the previous revision"
+    return user_by_name
 
 
 def compared(evidence: Evidence, diagnosis: Diagnosis) -> Iterator[Lead]:
-    """Compare a pod that is stuck with its template, its node's other pods and its predecessors."""
-    facts = " ".join(str(getattr(diagnosis, name)) for name in diagnosis.__struct_fields__)
-    if evidence.subject is not None:
-        yield from filter(None, [_last_change(evidence.subject.item, evidence, facts)])
+    """Yield the leads from comparing a stuck pod with its neighbours, template and predecessors."""
+    # A change is more suspect if the diagnosis's fields, such as an image, have its new value.
+    facts_text = " ".join(str(getattr(diagnosis, name)) for name in diagnosis.__struct_fields__)
+    if evidence.subject is not None:  # the question is about a whole workload
+        if lead := _lead_about_last_change(evidence.subject.item, evidence, facts_text):
+            yield lead
         return
+
     pod = evidence.pod
     progress = evidence.progress
-    is_stuck = (
-        not progress.is_starting_normally
-        if progress is not None
-        else not pod.ready and not pod.terminal
-    )
+    if progress is not None:
+        is_stuck = not progress.is_starting_normally
+    else:
+        is_stuck = not pod.ready and not pod.terminal
     if not (evidence.exists and is_stuck) or pod.terminating:
         return
     owner = evidence.template_owner
-    lead = _node_at_fault(progress, evidence) if progress is not None else None
-    if lead := lead or _outdated(owner, evidence) or _last_change(owner, evidence, facts):
+    lead = _lead_about_faulty_node(progress, evidence) if progress is not None else None
+    lead = (
+        lead
+        or _lead_about_outdated_pod(owner, evidence)
+        or _lead_about_last_change(owner, evidence, facts_text)
+    )
+    if lead:
         yield lead
-    yield from () if pod.spec.node_name else _rollout_waits(owner, evidence)
+    if not pod.spec.node_name:
+        yield from _leads_about_waiting_rollout(owner, evidence)
 
 
-def _node_at_fault(progress: StartProgress, evidence: Evidence) -> Lead | None:
-    """Return a lead if other workloads fail alike on the pod's node, and run elsewhere."""
+def _may_be_fault_of_node(symptom: Reported) -> bool:
+    """Return whether the kubelet's error about a pod leaves open that the node is to blame."""
+    if symptom.reason == "CrashLoopBackOff" or symptom.meaning not in _VAGUE_MEANINGS:
+        return False
+    # An image error points at the node only if it is about the connection to the registry.
+    is_refused_or_unknown = symptom.meaning in (None, Meaning.DENIED, Meaning.FORBIDDEN)
+    return not (symptom.reason in IMAGE_ERRORS and is_refused_or_unknown)
+
+
+def _lead_about_faulty_node(progress: StartProgress, evidence: Evidence) -> Lead | None:
+    """Return a lead if several workloads fail alike on the pod's node, but run on other nodes."""
     pod = evidence.pod
     snapshot = evidence.snapshot
     symptom = progress.symptom
     node = evidence.cluster.nodes.get(pod.spec.node_name)
-    if (
-        symptom is None
-        or node is None
-        or symptom.reason == "CrashLoopBackOff"
-        or symptom.meaning not in _VAGUE
-    ):
+    if symptom is None or node is None or not _may_be_fault_of_node(symptom):
         return None
-    if symptom.reason in IMAGE_ERRORS and symptom.meaning in (
-        None,
-        Meaning.DENIED,
-        Meaning.FORBIDDEN,
-    ):
-        return None
-    alike = []
+
+    failing_pods = []
     created = pod.metadata.creation_timestamp or ""
     for other in (view.pod for view in node.pods):
         is_newer = (other.metadata.creation_timestamp or "") > created
+        # A newer pod that has started clears the node, unless it needed no pod network.
         if other.ready and is_newer and not other.spec.host_network:
             return None
         calendar = evidence.cluster.calendar
-        theirs = other.pending and StartProgress.of(other, snapshot, calendar).symptom
-        if theirs and (theirs.reason, theirs.meaning) == (symptom.reason, symptom.meaning):
-            alike.append(other)
-    owners = {other.metadata.controller or other.key for other in alike}
-    elsewhere = {
-        other.spec.node_name
-        for other in (snapshot.all(Pod).values() if len(owners) > 1 else ())
-        if other.ready and other.metadata.controller in owners
-    } - {node.name}
-    if not elsewhere:
+        error = other.pending and StartProgress.of(other, snapshot, calendar).symptom
+        if error and (error.reason, error.meaning) == (symptom.reason, symptom.meaning):
+            failing_pods.append(other)
+    owners = {other.metadata.controller or other.key for other in failing_pods}
+    if len(owners) <= 1:
         return None
+    working_nodes = {
+        other.spec.node_name
+        for other in snapshot.all(Pod).values()
+        if other.ready and other.metadata.controller in owners
+    }
+    working_nodes.discard(node.name)
+    if not working_nodes:
+        return None
+
+    here = f"{len(failing_pods)} pods of {len(owners)} workloads fail there in this way"
+    elsewhere = f"these workloads have Ready pods on {join_few_names(sorted(working_nodes))}"
     return Lead(
         "node-at-fault",
         f"Node {node.name}",
         f"other new pods on {node.name} fail too",
         Certainty.PROBABLE,
-        rows=(
-            Row(
-                Label.FOUND, f"{len(alike)} pods of {len(owners)} workloads fail there in this way"
-            ),
-            Row(
-                Label.FOUND,
-                f"these workloads have Ready pods on {join_few_names(sorted(elsewhere))}",
-            ),
-        ),
+        rows=(Row(Label.FOUND, here), Row(Label.FOUND, elsewhere)),
         in_headline=True,
         facts=LeadFacts(evidence, node=node.name),
     )
 
 
-def _describe(changes: Sequence[TemplateFieldChange]) -> str:
-    more = f", and {format_count(len(changes) - 1, 'more field')}" if changes[1:] else ""
-    return changes[0].message + more
+def _describe_changes(changes: Sequence[TemplateFieldChange]) -> str:
+    """Return a phrase such as "removed nodeSelector.disk, and 2 more fields"."""
+    text = changes[0].message
+    if len(changes) > 1:
+        text += f", and {format_count(len(changes) - 1, 'more field')}"
+    return text
 
 
-def _outdated(owner: Templated | None, evidence: Evidence) -> Lead | None:
-    """Return a lead if the pod lacks a change of its template, and nothing will replace it."""
+def _lead_about_outdated_pod(owner: Templated | None, evidence: Evidence) -> Lead | None:
+    """Return a lead if the template has changed since the pod was made, but the pod is kept.
+
+    This happens to the Job of a CronJob, and to the pod of a controller that does not replace pods
+    which have never been Ready, such as a StatefulSet.
+    """
     pod = evidence.pod
     snapshot = evidence.snapshot
     owners = iter(owners_of(pod, snapshot))
     job = next(owners, None)
-    top = next(owners, None)
+    cron_job = next(owners, None)
     if (
         isinstance(job, Workload)
         and job.runs_to_completion
-        and isinstance(top, PodOwner)
-        and top.runs_on_schedule
+        and isinstance(cron_job, PodOwner)
+        and cron_job.runs_on_schedule
     ):
-        specs = (PodTemplate(spec=item.template.spec) for item in (job, top))
+        all_changes = template_changes(
+            PodTemplate(spec=job.template.spec), PodTemplate(spec=cron_job.template.spec)
+        )
         # Only a Job's template gets the API server's defaults for its other fields.
-        changes = [change for change in template_changes(*specs) if _OF_A_JOB.search(change.path)]
-        if changes and not gets_further(
-            with_template(job.template, top.template, evidence), evidence
-        ):
-            return None
-        name = f"CronJob {top.name}"
+        changes = [change for change in all_changes if _COMPARABLE_JOB_FIELDS.search(change.path)]
+        if changes:
+            with_new_template = with_template(job.template, cron_job.template, evidence)
+            if not gets_further(with_new_template, evidence):
+                return None
+        name = f"CronJob {cron_job.name}"
         outdated: Object = job
     elif owner is not None and not owner.replaces_waiting_pods and pod.spec.node_name:
-        old = (
-            revision
-            for revision in revisions_of(owner, snapshot)[1:]
-            if is_of_revision(pod, revision)
-        )
-        is_held = (ordinal_of(pod) or 0) < owner.partition
-        changes = [
-            c for revision in old for c in changes_since(revision, owner, snapshot) if not is_held
-        ]
+        # A pod below a StatefulSet's partition keeps its old template on purpose.
+        is_below_partition = (ordinal_of(pod) or 0) < owner.partition
+        changes = []
+        for old_revision in revisions_of(owner, snapshot)[1:]:
+            if is_of_revision(pod, old_revision) and not is_below_partition:
+                changes += changes_since(old_revision, owner, snapshot)
         name = object_name(owner, pod.namespace)
         outdated = pod
     else:
@@ -253,7 +295,9 @@ def _outdated(owner: Templated | None, evidence: Evidence) -> Lead | None:
         f"pod {pod.key}",
         "it has an outdated template",
         Certainty.SEEN,
-        rows=(Row(Label.WHY, f"{name} has since {_describe(changes)}, but keeps this pod"),),
+        rows=(
+            Row(Label.WHY, f"{name} has since {_describe_changes(changes)}, but keeps this pod"),
+        ),
         in_headline=True,
         outlook=STAYS,
         facts=LeadFacts(evidence, outdated),
@@ -262,22 +306,23 @@ def _outdated(owner: Templated | None, evidence: Evidence) -> Lead | None:
 
 
 class _Rollout(Record):
-    """A rollout without a Ready new pod, and a change of it that can cause that."""
+    """A rollout in which no new pod is Ready, with the changed field that is most suspect."""
 
     new_pods: Sequence[Pod]
     change: TemplateFieldChange
     symptom: Reported | None
+    """The error that the kubelet reports about the pod; None if there is none."""
     is_named: bool
     """Whether the error or the diagnosis has the change's new value."""
 
     def is_unexplained(self) -> bool:
-        """Return whether neither an error nor the replay says what is wrong."""
+        """Return whether neither a specific error nor a Pending pod shows what is wrong."""
         if self.symptom is not None:
-            return self.symptom.meaning in _VAGUE
+            return self.symptom.meaning in _VAGUE_MEANINGS
         return not any(pod.pending for pod in self.new_pods)
 
     def fails_anywhere(self) -> bool:
-        """Return whether only the change is left to explain it, and not one faulty node."""
+        """Return whether the failure is unexplained, and one faulty node cannot be its cause."""
         nodes = {pod.spec.node_name for pod in self.new_pods}
         return self.is_unexplained() and (len(nodes) > 1 or self.symptom is None)
 
@@ -285,67 +330,77 @@ class _Rollout(Record):
         return not any(pod.spec.node_name for pod in self.new_pods)
 
     def closes_nodes(self) -> bool:
-        """Return whether the change sets a rule or removes a toleration, and no node is left."""
+        """Return whether no pod gets a node after a new value or a removed toleration."""
         restricts = bool(self.change.after) or self.change.path.startswith("tolerations")
         return restricts and self.gets_no_node()
 
 
-class _Blame(NamedTuple):
-    """A rule for how much a change is blamed."""
+class _BlameRule(NamedTuple):
+    """A rule that says how strongly a change is blamed if `applies` is true of the rollout."""
 
     applies: Callable[[_Rollout], bool]
     certainty: Certainty
     in_headline: bool = False
 
 
-_BLAMES: Final = (
-    _Blame(_Rollout.fails_anywhere, Certainty.PROBABLE, in_headline=True),
-    _Blame(attrgetter("is_named"), Certainty.PROBABLE),
-    _Blame(_Rollout.is_unexplained, Certainty.POSSIBLE),
-    _Blame(_Rollout.closes_nodes, Certainty.POSSIBLE),
+_BLAME_RULES: Final = (
+    _BlameRule(_Rollout.fails_anywhere, Certainty.PROBABLE, in_headline=True),
+    _BlameRule(attrgetter("is_named"), Certainty.PROBABLE),
+    _BlameRule(_Rollout.is_unexplained, Certainty.POSSIBLE),
+    _BlameRule(_Rollout.closes_nodes, Certainty.POSSIBLE),
 )
-"""The first rule that applies wins. Without one, the change is not named."""
+"""The first rule that applies wins. If none applies, the answer does not mention the change."""
 
 
-def _last_change(owner: Object | None, evidence: Evidence, facts: str) -> Lead | None:
-    """Return a lead if no pod of the newest revision is Ready, and pods of the previous one are.
+def _lead_about_last_change(
+    owner: Object | None, evidence: Evidence, facts_text: str
+) -> Lead | None:
+    """Return a lead that blames the owner's last template change, if none of its new pods is Ready.
 
-    If the rollout has just replaced them all, the error must name the change.
+    Pods of the previous revision must still be Ready. If the rollout has just replaced them all,
+    the pod's error or `facts_text`, the values in its diagnosis, must point at the change instead.
     """
     snapshot = evidence.snapshot
     if not isinstance(owner, Workload) or (previous := previous_revision(owner, snapshot)) is None:
         return None
     newest = revisions_of(owner, snapshot)[0]
     pods = pods_of(snapshot, owner)
-    new = [pod for pod in pods if is_of_revision(pod, newest)]
-    is_new = evidence.subject is not None or is_of_revision(evidence.pod, newest)
-    old = sum(pod.ready and is_of_revision(pod, previous) for pod in pods)
-    may_be_cause = old or is_first_of_revision(evidence.pod, owner, evidence.cluster, RETRY_SECONDS)
-    if not (is_new and may_be_cause) or any(pod.ready for pod in new):
+    new_pods = [pod for pod in pods if is_of_revision(pod, newest)]
+    is_about_new_pod = evidence.subject is not None or is_of_revision(evidence.pod, newest)
+    old_ready_count = sum(pod.ready and is_of_revision(pod, previous) for pod in pods)
+    is_under_way = old_ready_count or is_first_of_revision(
+        evidence.pod, owner, evidence.cluster, RETRY_SECONDS
+    )
+    if not (is_about_new_pod and is_under_way) or any(pod.ready for pod in new_pods):
         return None
+
     symptom = evidence.progress.symptom if evidence.progress is not None else None
-    text = f"{facts} {symptom.text if symptom else ''}"
-    changes = suspects(template_facts(owner, snapshot).changes, evidence, text)
+    error_text = f"{facts_text} {symptom.text if symptom else ''}"
+    changes = suspects(template_facts(owner, snapshot).changes, evidence, error_text)
     if not changes:
         return None
-    mistake = next(earlier_values(changes, evidence, text), None)
-    if mistake is not None:
-        changes.sort(key=lambda change: change is not mistake[0])
-    rollout = _Rollout(new, changes[0], symptom, bool(mistake) or is_named(changes[0], text))
-    blame = next((rule for rule in _BLAMES if rule.applies(rollout)), None)
-    if blame is None or not (old or mistake or (rollout.is_named and not rollout.gets_no_node())):
+    # A change whose new value is known to be wrong goes first.
+    wrong_change, correction = next(earlier_values(changes, evidence, error_text), (None, None))
+    is_wrong = wrong_change is not None
+    changes.sort(key=lambda change: change is not wrong_change)
+    rollout = _Rollout(new_pods, changes[0], symptom, is_wrong or is_named(changes[0], error_text))
+    blame = next((rule for rule in _BLAME_RULES if rule.applies(rollout)), None)
+    is_named_on_node = rollout.is_named and not rollout.gets_no_node()
+    if blame is None or not (old_ready_count or is_wrong or is_named_on_node):
         return None
     if not gets_further(with_previous_revision(evidence), evidence):
-        return None
-    revision = f"revision {n}" if (n := revision_number(newest)) else "the new revision"
-    ready = f"no pod of {revision} is Ready"
-    if old:
-        ready += f", and {old} of the previous one {inflect(old, 'is', 'are')}"
+        return None  # the pod would be just as stuck without the change
+
+    number = revision_number(newest)
+    revision = f"revision {number}" if number else "the new revision"
+    readiness = f"no pod of {revision} is Ready"
+    if old_ready_count:
+        verb = inflect(old_ready_count, "is", "are")
+        readiness += f", and {old_ready_count} of the previous one {verb}"
     rows = (
         _change_row(revision, changes, rollout, blame),
-        Row(Label.FOUND, ready, is_detail=bool(mistake) or not blame.in_headline),
+        Row(Label.FOUND, readiness, is_detail=is_wrong or not blame.in_headline),
     )
-    meant = mistake[1] if mistake else None
     return Lead(
         "revision-changed",
         object_name(owner),
@@ -354,16 +409,17 @@ def _last_change(owner: Object | None, evidence: Evidence, facts: str) -> Lead |
         rows=rows,
         in_headline=blame.in_headline,
         key=object_key(owner),
-        facts=LeadFacts(evidence, owner, meant=meant, is_scheduled=not rollout.gets_no_node()),
+        facts=LeadFacts(evidence, owner, meant=correction, is_scheduled=not rollout.gets_no_node()),
     )
 
 
 def _change_row(
-    revision: str, changes: Sequence[TemplateFieldChange], rollout: _Rollout, blame: _Blame
+    revision: str, changes: Sequence[TemplateFieldChange], rollout: _Rollout, blame: _BlameRule
 ) -> Row:
-    row = Row(Label.WHY, f"{revision} {_describe(changes)}")
+    """Return the row that describes the changes. If it adds nothing, only --details shows it."""
+    row = Row(Label.WHY, f"{revision} {_describe_changes(changes)}")
     if blame.in_headline and len(changes) == 1:
-        return row.as_detail()
+        return row.as_detail()  # the headline says the same
     if rollout.gets_no_node() and all(".resources." in change.path for change in changes):
         return row.as_detail()  # the Needs row has the earlier request
     if blame.certainty is Certainty.POSSIBLE:
@@ -371,90 +427,132 @@ def _change_row(
     return row
 
 
-def _rollout_waits(owner: Templated | None, evidence: Evidence) -> Iterator[Lead]:
-    """Yield a lead if an operator has replaced this pod, and keeps Ready ones with an old spec."""
+def _leads_about_waiting_rollout(owner: Templated | None, evidence: Evidence) -> Iterator[Lead]:
+    """Yield a lead if an operator's rollout waits for this new pod, and keeps its old Ready pods.
+
+    `owner` is the pod's StatefulSet or the like, or None if the operator creates pods directly.
+    """
     pod = evidence.pod
     snapshot = evidence.snapshot
-    top = operator_of_pod(pod, snapshot)
-    top = top and whole_resource(top, pod)
-    row = top and REPLACEMENTS.get((top.group, top.kind))
-    if not (top and row) or pause_of(top, pod.namespace, snapshot):
+    resource = operator_of_pod(pod, snapshot)  # the custom resource, such as a Kafka
+    resource = resource and whole_resource(resource, pod)
+    replacement = resource and REPLACEMENTS.get((resource.group, resource.kind))
+    if not (resource and replacement) or pause_of(resource, pod.namespace, snapshot):
         return
     if owner is not None:
-        is_rolled = (row.deletes_pods or owner.replaces_pods) and not owner.partition
+        is_rolled_out = (replacement.deletes_pods or owner.replaces_pods) and not owner.partition
         newest = owner.newest_revision
-        if not (is_rolled and newest and pod.labels.get(REVISION_LABEL) == newest):
+        if not (is_rolled_out and newest and pod.labels.get(REVISION_LABEL) == newest):
             return
 
-    def version(replica: Pod) -> object:
-        return replica.labels.get(REVISION_LABEL) or [
-            (c.image, c.resources) for c in replica.spec.containers
-        ]
-
-    wanted = {owner_of(pod.metadata): version(pod)}
-    if owner is not None and row.deletes_pods:  # it takes all its StatefulSets in one rollout
+    new_versions = {owner_of(pod.metadata): _version_of(pod)}
+    if owner is not None and replacement.deletes_pods:
+        # An operator that deletes the pods itself updates all its StatefulSets in one rollout.
         for stateful_set in snapshot.all(StatefulSet).values():
-            if stateful_set.namespace == pod.namespace and operator_of(stateful_set) == top:
-                wanted[Owner.of(stateful_set)] = stateful_set.status.update_revision
-    created = pod.metadata.creation_timestamp or ""
-    by_owner = pods_by_owner(snapshot)
-    old = sum(
-        replica.ready and version(replica) != new
-        for controller, new in wanted.items()
-        if controller and new
-        for replica in by_owner.get(controller, ())
-        if owner or (replica.metadata.creation_timestamp or "") < created
-    )
-    if old:
-        pods = format_count(old, "old pod")
-        key = f"{pod.namespace}/{top.name}"
-        message = f"the rollout of {top} waits for this pod, and keeps {pods}"
+            if stateful_set.namespace == pod.namespace and operator_of(stateful_set) == resource:
+                new_versions[Owner.of(stateful_set)] = stateful_set.status.update_revision
+    # Without revisions, a pod with another spec counts as old only if it was created earlier.
+    created_before = None if owner else pod.metadata.creation_timestamp or ""
+    if old_count := _count_old_ready_pods(new_versions, created_before, snapshot):
+        old_pods = format_count(old_count, "old pod")
+        key = f"{pod.namespace}/{resource.name}"
+        message = f"the rollout of {resource} waits for this pod, and keeps {old_pods}"
         rows = (Row(Label.FOUND, message),)
         yield Lead(
-            "rollout-waits", f"{top.kind} {key}", message, Certainty.SEEN, rows=rows, key=key
+            "rollout-waits", f"{resource.kind} {key}", message, Certainty.SEEN, rows=rows, key=key
         )
+
+
+def _version_of(pod: Pod) -> object:
+    """Return what tells old pods from new ones: the revision, or else the images and resources."""
+    if revision := pod.labels.get(REVISION_LABEL):
+        return revision
+    return [(container.image, container.resources) for container in pod.spec.containers]
+
+
+def _count_old_ready_pods(
+    new_versions: Mapping[Owner | None, object], created_before: str | None, snapshot: Snapshot
+) -> int:
+    """Count the Ready pods that do not have the new version of their controller.
+
+    Unless `created_before` is None, only pods that are older than this timestamp count.
+    """
+    by_owner = pods_by_owner(snapshot)
+    count = 0
+    for controller, new_version in new_versions.items():
+        if not (controller and new_version):
+            continue
+        for pod in by_owner.get(controller, ()):
+            created = pod.metadata.creation_timestamp or ""
+            is_old_enough = created_before is None or created < created_before
+            if is_old_enough and pod.ready and _version_of(pod) != new_version:
+                count += 1
+    return count
 
 
 def earlier_values(
-    changes: Sequence[TemplateFieldChange], evidence: Evidence, error: str
+    changes: Sequence[TemplateFieldChange], evidence: Evidence, error_text: str
 ) -> Iterator[tuple[TemplateFieldChange, MeantValue]]:
-    """Yield the changes whose new value names nothing or is refused, each with its correction."""
+    """Yield each change whose new value is wrong, with a correction back to the earlier value.
+
+    A value is wrong if it names something that does not exist, or if `error_text` blames it.
+    """
     spec = as_document(evidence.pod.spec)
-    for change in (each for each in changes if each.after not in ("", HIDDEN)):
-        path, (wrong, right) = change.steps, _only_difference(change)
-        place = "/".join(_as_pattern(step) for step in path[-2:])
-        if isinstance(values := field_at(spec, path), list | tuple) and wrong in values:
-            path, place = (*path, f"[{values.index(wrong)}]"), rf"{path[-1]}/\d+"
-        is_blamed = is_named(change, error) or path[-1] in error.split()
-        is_wrong = is_blamed and bool(
-            kind_referred_to(change.path) or MAY_BE_REFUSED.search(change.path)
-        )
-        if not (is_wrong or kind_referred_to(change.path)):  # those objects are not read
-            document = with_field(spec, path, wrong) if field_at(spec, path) is None else spec
-            is_wrong = NamingField(
-                document, path, evidence.pod.namespace, evidence.snapshot
-            ).names_nothing
-        if is_wrong and right not in ("", HIDDEN):
-            yield change, MeantValue(change.field_name, wrong, right, place)
-        elif is_wrong and (old := _replaced_key(change, changes)):
-            yield change, MeantValue(f"key of {path[-2]}", path[-1], old, path[-2])
+    for change in changes:
+        if change.after in ("", HIDDEN):
+            continue
+        new_value, old_value = _new_and_old_value(change)
+        path = change.steps
+        pointer_pattern = "/".join(_as_pattern(step) for step in path[-2:])
+        values = field_at(spec, path)
+        if isinstance(values, list | tuple) and new_value in values:  # point at the changed item
+            pointer_pattern = rf"{path[-1]}/\d+"
+            path = (*path, f"[{values.index(new_value)}]")
+
+        is_in_error = is_named(change, error_text) or path[-1] in error_text.split()
+        if kind_referred_to(change.path):
+            # Objects such as Secrets are not read, so only the error shows that one is missing.
+            is_wrong = is_in_error
+        elif is_in_error and MAY_BE_REFUSED.search(change.path):
+            is_wrong = True
+        else:
+            document = with_field(spec, path, new_value) if field_at(spec, path) is None else spec
+            field = NamingField(document, path, evidence.pod.namespace, evidence.snapshot)
+            is_wrong = field.names_nothing
+
+        if is_wrong and old_value not in ("", HIDDEN):
+            yield change, MeantValue(change.field_name, new_value, old_value, pointer_pattern)
+        elif is_wrong and (old_key := _replaced_key(change, changes)):
+            yield change, MeantValue(f"key of {path[-2]}", path[-1], old_key, path[-2])
 
 
 def _as_pattern(step: str) -> str:
+    """Return a regular expression for one step of a field's path in a JSON pointer."""
     return r"\d+" if is_item(step) else re.escape(escape_key(step))
 
 
-def _only_difference(change: TemplateFieldChange) -> tuple[str, str]:
-    """Return the new and the old value. Of a list, these are the one item that has changed."""
-    new, old = (re.findall(r"'([^']*)'", text) for text in (change.after, change.before))
-    added = set(new).difference(old)
-    gone = set(old).difference(new)
-    if change.after.startswith("["):
-        return (added.pop(), gone.pop()) if len(added) == len(gone) == 1 else ("", "")
-    return change.after, change.before
+def _new_and_old_value(change: TemplateFieldChange) -> tuple[str, str]:
+    """Return the new and the old value of a field.
+
+    For a list, return the item that was added and the item that it replaced. If the lists differ in
+    any other way, both values are empty.
+    """
+    if not change.after.startswith("["):
+        return change.after, change.before
+    # A list of strings is stored as Python prints it: "['a', 'b']".
+    new_items = set(re.findall(r"'([^']*)'", change.after))
+    old_items = set(re.findall(r"'([^']*)'", change.before))
+    added = new_items - old_items
+    removed = old_items - new_items
+    if len(added) == len(removed) == 1:
+        return added.pop(), removed.pop()
+    return "", ""
 
 
 def _replaced_key(added: TemplateFieldChange, changes: Sequence[TemplateFieldChange]) -> str:
-    """Return the key that the same mapping has lost, with the value that the new key has."""
-    gone = (each for each in changes if not each.after and each.before == added.after)
-    return next((each.steps[-1] for each in gone if each.steps[:-1] == added.steps[:-1]), "")
+    """Return the old key if `added` only renames a key of a mapping; otherwise ""."""
+    for change in changes:
+        removes_same_value = not change.after and change.before == added.after
+        if removes_same_value and change.steps[:-1] == added.steps[:-1]:
+            return change.steps[-1]
+    return ""

@@ -1,4 +1,11 @@
-"""Lead: one thing that the investigation has found behind a diagnosis."""
+"""Defines `Lead`, a finding on whose fault it is that a pod is stuck.
+
+A diagnosis says what blocks a pod: "it needs a volume". A lead adds why that lasts: "the
+provisioner keeps crashing". The component that should provide what the pod needs is called its
+"actor". A broken actor is diagnosed in turn, so leads form a chain through `because`: actor, its
+diagnosis, the next actor. The "headline" is an answer's first sentence, and `Hidden` fields are
+left out of JSON.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +28,7 @@ if TYPE_CHECKING:
 
 
 class LeadFacts(Record):
-    """The objects behind the words of a lead. Its code says which of them it has."""
+    """The objects that a lead is about, for proposing fixes. Which are set depends on its code."""
 
     evidence: Evidence
     item: Object | None = None
@@ -31,6 +38,7 @@ class LeadFacts(Record):
     followed: TracedDiagnosis | None = None
     """Why the actor's pod is Pending, or why it has none."""
     meant: MeantValue | None = None
+    """A wrong value in the pod's spec, with the value that was probably meant."""
     is_scheduled: bool = False
     """Whether a pod of the new revision has got a node."""
 
@@ -43,7 +51,7 @@ class Lead(Record):
     subject: str
     """The object or program, such as "DaemonSet kube-system/cilium"."""
     message: str
-    """What is the matter with it, as a clause."""
+    """What is the matter with the subject, as a clause."""
     certainty: Certainty
     because: tuple[Lead, ...] = ()
     """The leads behind this one."""
@@ -52,8 +60,9 @@ class Lead(Record):
     source: Origin | None = None
     """The field that reports `message`; null if it is derived."""
     rows: Hidden[tuple[Row, ...]] = ()
-    """What it adds to the card. Without any, only the list of leads in --details has it."""
+    """The lines that the lead adds to the answer. Without any, only --details lists the lead."""
     in_headline: Hidden[bool] = False
+    """Whether the lead is sure and important enough for the answer's first sentence."""
     key: Hidden[str] = ""
     """The subject as "namespace/name", if it is a pod or can own pods."""
     wanted: Hidden[str] = ""
@@ -61,9 +70,12 @@ class Lead(Record):
     outlook: Hidden[Outlook | None] = None
     """What happens if nobody acts. It replaces the outlook of the diagnosis."""
     facts: Hidden[LeadFacts | None] = None
-    """What it rests on; None if it is a mere remark, which calls for no action."""
+    """The objects that the lead is about; None for a mere remark, which calls for no action."""
     state: Hidden[str] = ""
-    """The predicate of `message`, such as "keeps crashing", if its subject is the need's name."""
+    """`message` without its subject, such as "keeps crashing".
+
+    It is set only if the actor has the same name as the need, as an autoscaler does.
+    """
 
     @property
     def statement(self) -> Statement:
@@ -77,21 +89,24 @@ class Lead(Record):
     @property
     def chain(self) -> tuple[Lead, ...]:
         """This lead and those behind it, as far as they are sure enough for a headline."""
-        return self, *next((each.chain for each in self.because if each.in_headline), ())
+        for reason in self.because:
+            if reason.in_headline:
+                return self, *reason.chain
+        return (self,)
 
     @property
     def deepest(self) -> Lead:
         """The last lead of the chain that is about an actor, or else this one."""
-        return next((each for each in reversed(self.chain) if each.need), self)
+        return next((lead for lead in reversed(self.chain) if lead.need), self)
 
     @property
     def behind(self) -> Lead | None:
-        """The lead about what this broken actor waits for in turn."""
+        """The lead about what this lead's broken actor waits for in turn; None if there is none."""
         leads = (lead for diagnosis in self.because for lead in diagnosis.because)
         return next((lead for lead in leads if lead.in_headline or lead.need), None)
 
     def without_facts(self) -> Lead:
-        """Return the lead for a report, which must not keep the replay alive."""
+        """Return the lead without `facts`, so that a report does not keep the cluster in memory."""
         return replace(self, facts=None, because=tuple(map(Lead.without_facts, self.because)))
 
 
@@ -106,7 +121,7 @@ class TracedDiagnosis(Record, dict=True):
 
     @cached_property
     def decisive_lead(self) -> Lead | None:
-        """The lead that the headline is about."""
+        """The lead that the answer's first sentence is about; None if no lead is sure enough."""
         return next((lead for lead in self.leads if lead.in_headline), None)
 
     @property

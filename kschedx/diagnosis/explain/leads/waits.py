@@ -1,4 +1,10 @@
-"""What any pod without a node may wait for, whatever its diagnosis is."""
+"""Lists what a pod without a node may be waiting for, whatever its diagnosis is.
+
+Each result is a `Need`: a decision of the scheduler, a preemption, a new node from an autoscaler,
+or work of an agent on a node. For example, if only the taint `node.cilium.io/agent-not-ready` keeps
+the pod off a node, the pod needs an agent to remove that taint. The caller then checks whether the
+responsible component works.
+"""
 
 import re
 from collections.abc import Iterator
@@ -27,51 +33,56 @@ from kschedx.replay.engine.causes.placement import (
 from kschedx.replay.engine.causes.room import InsufficientResource
 from kschedx.replay.engine.traces import AlikeNodes
 
-_RESERVES: Final = lazy_compile(
+_SET_BY_PEOPLE: Final = lazy_compile(
     r"(?i)dedicated|reserved|maintenance|pool|role|team|tenant|tier|only|type|group"
 )
 """Matches the name of a taint or label that people set in order to sort their nodes."""
-_OS: Final = "kubernetes.io/os"
-_KUBERNETES: Final = lazy_compile(r"(^|\.)(kubernetes|k8s)\.io/")
+_OS_LABEL: Final = "kubernetes.io/os"
+_KUBERNETES_DOMAIN: Final = lazy_compile(r"(^|\.)(kubernetes|k8s)\.io/")
+"""Matches a key in one of Kubernetes' own domains."""
 
 
 def general_needs(evidence: Evidence) -> Iterator[Need]:
-    """Yield the needs that follow from the replay: a decision, preemption, node or agent."""
+    """Yield what an unscheduled pod waits for: a decision, a preemption, a node or an agent."""
     pod = evidence.pod
     situation = evidence.situation
     if pod.spec.node_name or not pod.pending or pod.terminating or evidence.subject is not None:
         return
     scheduler = pod.spec.scheduler_name or DEFAULT_NAME
+    # A scheduler sets this condition at its first attempt.
+    is_untried = not pod.condition("PodScheduled")
     if situation is Situation.PREEMPTION_WILL_HELP:
-        yield Need(NeedKind.EVICTION, scheduler, waited=_since_victims(evidence))
-    elif (
-        evidence.waited_seconds
-        and not pod.condition("PodScheduled")
-        and evidence.attempt.held is None
-    ):
+        yield Need(NeedKind.EVICTION, scheduler, waited=_seconds_preemption_was_possible(evidence))
+    elif evidence.waited_seconds and is_untried and evidence.attempt.held is None:
         yield Need(NeedKind.DECISION, scheduler, waited=evidence.waited_seconds, certain=False)
     if situation in LACKS_A_NODE:
-        yield from () if evidence.ignores_autoscaler else _new_node(evidence)
+        if not evidence.ignores_autoscaler:
+            yield from _needs_for_new_node(evidence)
         if not evidence.gets_new_node:
-            yield from _on_nodes(evidence)
+            yield from _needs_for_agents(evidence)
 
 
 def finalizer_needs(item: Object, evidence: Evidence) -> Iterator[Need]:
-    """Yield the finalizers of products that hold an object which is being deleted."""
+    """Yield a need for each third-party finalizer that holds an object which is being deleted."""
     waited = evidence.seconds_since(item.metadata.deletion_timestamp)
     for name in item.metadata.finalizers:
-        if "/" in name and not _KUBERNETES.search(name):
+        if "/" in name and not _KUBERNETES_DOMAIN.search(name):
             yield Need(NeedKind.FINALIZER, name, waited=waited)
 
 
-def _since_victims(evidence: Evidence) -> int | None:
-    """Return for how long the preemption has been possible, which a new victim may have made it."""
+def _seconds_preemption_was_possible(evidence: Evidence) -> int | None:
+    """Return for how many seconds the pod and all its victims have existed together.
+
+    The scheduler could have preempted them only since then. Return None if a victim is already
+    terminating, or if the pod's age is unknown.
+    """
     victims = evidence.preemption.victims if evidence.preemption else ()
     pods = [evidence.snapshot.all(Pod)[victim.pod.key] for victim in victims]
     return None if any(pod.terminating for pod in pods) else evidence.lasted(pods)
 
 
-def _new_node(evidence: Evidence) -> Iterator[Need]:
+def _needs_for_new_node(evidence: Evidence) -> Iterator[Need]:
+    """Yield the need for a new node, if an autoscaler would or might add one for the pod."""
     scale_up = evidence.scale_up
     waited = evidence.waited_seconds
     if scale_up is not None:
@@ -81,47 +92,63 @@ def _new_node(evidence: Evidence) -> Iterator[Need]:
             yield Need(NeedKind.NODE, scale_up.autoscaler, waited=waited, certain=False)
     elif evidence.situation is Situation.FULL_NOW and not is_one_per_node(evidence.pod):
         # An autoscaler that cannot be replayed, such as an old one, still says why it adds no node.
-        names = [item.name for item in evidence.snapshot.all(Deployment).values()]
-        silent = evidence.snapshot.read(Event, evidence.pod.namespace)
-        for known in KNOWN_ACTORS[NeedKind.NODE]:
-            if any(re.search(known.pods, name) for name in names):
-                yield Need(NeedKind.NODE, known.name, waited=waited, certain=silent)
+        deployment_names = [item.name for item in evidence.snapshot.all(Deployment).values()]
+        # So its silence counts against it, but only if the events were read.
+        events_were_read = evidence.snapshot.read(Event, evidence.pod.namespace)
+        for autoscaler in KNOWN_ACTORS[NeedKind.NODE]:
+            if any(re.search(autoscaler.pods, name) for name in deployment_names):
+                yield Need(NeedKind.NODE, autoscaler.name, waited=waited, certain=events_were_read)
 
 
-def _on_nodes(evidence: Evidence) -> Iterator[Need]:
-    """Yield each taint, label or resource that alone keeps the pod off some nodes."""
-    traces = evidence.attempt.grouped
-    groups: dict[tuple[NeedKind, str], list[AlikeNodes]] = {}
-    for group in traces.alike:
-        lacks = [_lack(cause) for cause in group.example.causes]
-        for lack in filter(None, lacks) if all(lacks) else ():
-            groups.setdefault(lack, []).append(group)
-    spec = evidence.pod.spec
-    for (kind, name), alike in groups.items():
-        nodes = tuple(traces.nodes_in(alike))
-        is_only_way = not set(nodes).isdisjoint(evidence.funnel.remaining_nodes)
-        chosen = len(evidence.cluster.nodes) == 1 or spec.node_selector.keys() - {name, _OS}
-        certain = is_only_way and (bool(chosen) or kind is NeedKind.TAINT)
+def _needs_for_agents(evidence: Evidence) -> Iterator[Need]:
+    """Yield a need for each taint, label or resource that an agent may have to take care of.
+
+    A node counts only if agents could remove all of its reasons to reject the pod.
+    """
+    grouped = evidence.attempt.grouped
+    groups_by_need: dict[tuple[NeedKind, str], list[AlikeNodes]] = {}
+    for group in grouped.alike:
+        needs = [_agent_work_for(cause) for cause in group.example.causes]
+        if not all(needs):
+            continue
+        for kind_and_name in filter(None, needs):
+            groups_by_need.setdefault(kind_and_name, []).append(group)
+
+    node_selector = evidence.pod.spec.node_selector
+    for (kind, name), groups in groups_by_need.items():
+        nodes = tuple(grouped.nodes_in(groups))
+        # Many nodes lack a label or a device on purpose. The agent is expected to serve them only
+        # if they are among the pod's best nodes, and the pod selects them by another label too.
+        are_among_best = not set(nodes).isdisjoint(evidence.funnel.remaining_nodes)
+        other_selector_keys = node_selector.keys() - {name, _OS_LABEL}
+        are_singled_out = len(evidence.cluster.nodes) == 1 or bool(other_selector_keys)
+        certain = are_among_best and (are_singled_out or kind is NeedKind.TAINT)
         yield Need(kind, name, nodes, certain=certain)
 
 
-def _lack(cause: Cause) -> tuple[NeedKind, str] | None:
-    """Return what an agent on the node may have to provide so that the cause ends."""
+def _agent_work_for(cause: Cause) -> tuple[NeedKind, str] | None:
+    """Return the kind and name of the need if an agent could remove a cause; otherwise None."""
     match cause:
-        case UntoleratedTaint(key=key, value=value) if is_startup_taint(key) or (
-            is_set_by_a_product(key) and not (purpose_of(key, value) or key.startswith(TEMPORARY))
-        ):
+        case UntoleratedTaint(key=key, value=value) if _may_be_removed_by_agent(key, value):
             return NeedKind.TAINT, key
+        # The node fails only one requirement, because it lacks that label altogether.
         case NodeAffinityMismatch(failed=(FailedRequirement(key, "In" | "Exists", _, None),)):
-            is_of_machine = key in GROUP_LABELS or "/instance-" in key
-            is_set_by_agent = is_set_by_a_product(key) and not is_of_machine
+            describes_machine = key in GROUP_LABELS or "/instance-" in key
+            is_set_by_agent = is_set_by_a_product(key) and not describes_machine
             return (NeedKind.LABEL, key) if is_set_by_agent else None
         case InsufficientResource(resource=resource, allocatable=0) if is_extended(resource):
             return NeedKind.RESOURCE, resource
     return None
 
 
+def _may_be_removed_by_agent(key: str, value: str) -> bool:
+    """Return whether a taint is a startup taint, or a product's taint with no known meaning."""
+    if is_startup_taint(key):
+        return True
+    return is_set_by_a_product(key) and not (purpose_of(key, value) or key.startswith(TEMPORARY))
+
+
 def is_set_by_a_product(key: str) -> bool:
     """Return whether an agent, rather than Kubernetes or a person, may set a label or a taint."""
     domain, _, name = key.rpartition("/")
-    return bool(domain) and not _KUBERNETES.search(key) and not _RESERVES.search(name)
+    return bool(domain) and not _KUBERNETES_DOMAIN.search(key) and not _SET_BY_PEOPLE.search(name)

@@ -1,7 +1,9 @@
-"""The causes that would still block a pod after the reported problem is fixed.
+"""Finds the causes that would still block a pod after the reported problem is fixed.
 
-This applies to problems that stop the scheduler before it evaluates any node, such as an unbound
-claim. The scheduler's own message does not mention the further causes.
+Some problems, such as an unbound claim, stop the scheduler before it evaluates any node, so its
+message mentions nothing else. kschedx assumes that the problem is fixed, and checks the nodes
+anyway. The result reads like "once the claim is bound, all 3 nodes would still reject the pod:
+insufficient cpu".
 """
 
 from collections.abc import Iterator
@@ -50,6 +52,7 @@ _STATE_ONCE_FIXED: Final[ByClass[str]] = {
     DEVICE_CLASS_NOT_FOUND: "names a DeviceClass that exists",
     REQUEST_NOT_SUPPORTED: "asks for nothing that the scheduler does not support",
 }
+"""For each problem of a claim, the words that describe the claim once the problem is fixed."""
 _MAX_CAUSES: Final = 3
 """The maximum number of causes to name in the message; the rest are only counted."""
 
@@ -93,7 +96,7 @@ class AlsoBlocked(Record):
     @published
     def message(self) -> str:
         """The result in one sentence, such as "once the claim is bound, n1 would fit"."""
-        return f"{self.condition}, {'; '.join(self._outcome())}"
+        return f"{self.condition}, {'; '.join(self._outcome_clauses())}"
 
     def paragraphs(self) -> Iterator[TopicParagraph]:
         """Yield paragraphs on the further causes to fix, and on what is still unknown."""
@@ -107,7 +110,8 @@ class AlsoBlocked(Record):
             names = join_names(self.device_claims)
             yield Topic.NOT_KNOWN, f"which nodes have devices for claim {names}"
 
-    def _outcome(self) -> Iterator[str]:
+    def _outcome_clauses(self) -> Iterator[str]:
+        """Yield clauses on the nodes that would fit, would reject the pod, or are unchecked."""
         if self.error:
             yield f"the scheduler would fail with an internal error: {self.error}"
             return
@@ -116,18 +120,20 @@ class AlsoBlocked(Record):
             devices = f" if {have} the devices" if self.device_claims else ""
             yield f"{join_names(self.feasible)} would fit{devices}"
         if self.refusing_count:
-            nodes = self._how_many(self.refusing_count)
-            yield f"{nodes} would still reject the pod: {self._causes()}"
+            nodes = self._format_node_count(self.refusing_count)
+            yield f"{nodes} would still reject the pod: {self._describe_causes()}"
         unchecked = self.node_count - len(self.feasible) - self.refusing_count
         if unchecked:
-            yield f"{self._how_many(unchecked)} could not be checked"
+            yield f"{self._format_node_count(unchecked)} could not be checked"
 
-    def _how_many(self, count: int) -> str:
+    def _format_node_count(self, count: int) -> str:
+        """Return words such as "2 of 5 nodes" or "all 5 nodes"."""
         if count < self.node_count:
             return f"{count} of {format_count(self.node_count, 'node')}"
         return format_all_nodes(count)
 
-    def _causes(self) -> str:
+    def _describe_causes(self) -> str:
+        """List the main causes, each with its number of nodes if there are several causes."""
         checked = [blocker for blocker in self.blockers if blocker.checked]
         causes = [
             f"{blocker.subject} on {len(blocker.nodes)}" if len(checked) > 1 else blocker.subject
@@ -148,38 +154,38 @@ def also_blocked(
     """
     rules = hypothetical.rules
     resolved = hypothetical.resolved
-    assumed = dict(state for ignored in resolved for state in _assumed_states(ignored))
-    is_device = {
-        claim: _is_about_device_claim(rejection)
-        for rejection in resolved
-        for claim in rejection.claims
+    state_by_name = dict(state for ignored in resolved for state in _assumed_states(ignored))
+    is_device_claim = {
+        claim: _is_about_device_claim(ignored) for ignored in resolved for claim in ignored.claims
     }
-    supposes = tuple(f"{name} {state}" for name, state in assumed.items())
+    supposes = tuple(f"{name} {state}" for name, state in state_by_name.items())
     condition = join_names(supposes)
-    if len(supposes) == len(is_device) == 1:
-        condition = f"the claim {next(iter(assumed.values()))}"
-    next_up = AlsoBlocked(
+    if len(supposes) == len(is_device_claim) == 1:  # a single claim needs no name
+        [state] = state_by_name.values()
+        condition = f"the claim {state}"
+    result = AlsoBlocked(
         condition=f"once {condition}",
         supposes=supposes,
-        unknown_claims=tuple(claim for claim in is_device if not is_device[claim]),
-        device_claims=tuple(claim for claim in is_device if is_device[claim]),
+        unknown_claims=tuple(claim for claim in is_device_claim if not is_device_claim[claim]),
+        device_claims=tuple(claim for claim in is_device_claim if is_device_claim[claim]),
+        # The first rejection is the problem that the scheduler reports.
         rejection=causes_of(ignored.rejection for ignored in resolved[1:]),
         node_count=len(cluster.nodes),
         error=hypothetical.error,
     )
     if rules is None:
-        return next_up
+        return result
     try:
         by_node = rules.traces(cluster, every=True)
     except CycleError as error:
-        return replace(next_up, error=str(error))
+        return replace(result, error=str(error))
     traces = list(traces_of_all(by_node, rules.narrowed_by, cluster.nodes))
-    grouped, combinations = blockers({trace.node: trace for trace in traces})
+    node_blockers, combinations = blockers({trace.node: trace for trace in traces})
     return replace(
-        next_up,
+        result,
         feasible=tuple(trace.node for trace in traces if trace.outcome is FilterResult.FITS),
         refusing_count=sum(trace.outcome > FilterResult.NOT_CHECKED for trace in traces),
-        blockers=grouped,
+        blockers=node_blockers,
         combinations=combinations,
         nodes=node_results(traces, {}, pod, cluster) if with_nodes else (),
     )
@@ -203,12 +209,11 @@ def _assumed_states(resolved: IgnoredRejection) -> Iterator[tuple[str, str]]:
     For example, yield ("claim default/data", "is bound") if `resolved` is about an unbound claim.
     There is one pair for each claim or plugin that is ignored.
     """
-    by_claim = {
-        str(cause.facts().get("claim")): entry_for_class(type(cause), _STATE_ONCE_FIXED)
-        or "is bound"
-        for cause in resolved.rejection.causes
-    }
+    state_by_claim = {}
+    for cause in resolved.rejection.causes:
+        state = entry_for_class(type(cause), _STATE_ONCE_FIXED) or "is bound"
+        state_by_claim[str(cause.facts().get("claim"))] = state
     for claim in resolved.claims:
-        yield f"claim {claim}", by_claim[claim]
+        yield f"claim {claim}", state_by_claim[claim]
     for rule in resolved.rules:
         yield rule, "is ignored"

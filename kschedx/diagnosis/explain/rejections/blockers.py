@@ -1,14 +1,16 @@
 """The causes that keep a pod off the nodes, grouped by cause or listed by node.
 
 The real scheduler reports only one cause for each node. This module reports all of them. That
-reveals a cause that blocks every node, even if other causes come first on some.
+reveals a cause that blocks every node, even if other causes come first on some. The input is a
+"trace" for each node: the results ("verdicts") of all filter plugins that did not accept the pod
+there. For speed, nodes whose causes differ only in amounts are handled together, as `AlikeNodes`.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import filterfalse, islice
-from typing import Final
+from typing import Final, NamedTuple
 
 from kschedx.base.published import Facts, Hidden, NodeNames
 from kschedx.base.record import Record, field, replace
@@ -105,10 +107,13 @@ class Blocker(Record):
         if not self.details:
             closest = "closest " if len(self.nodes) > 1 else ""
             return [f"{closest}{self.nearest}: {self.cause.message}"]
-        shown = ((join_names(detail.nodes), detail.text) for detail in self.details[:max_lines])
-        lines = [f"{nodes}: {text}" if text else nodes for nodes, text in shown]
-        rest = sum(len(detail.nodes) for detail in self.details[max_lines:])
-        return [*lines, f"and {format_count(rest, 'more node')}"] if rest else lines
+        lines = []
+        for detail in self.details[:max_lines]:
+            nodes = join_names(detail.nodes)
+            lines.append(f"{nodes}: {detail.text}" if detail.text else nodes)
+        if omitted := sum(len(detail.nodes) for detail in self.details[max_lines:]):
+            lines.append(f"and {format_count(omitted, 'more node')}")
+        return lines
 
 
 class Combination(Record):
@@ -164,6 +169,15 @@ _Key = tuple[str, str]
 """The key by which causes are grouped: their code and subject."""
 
 
+class _ClosestNode(NamedTuple):
+    """The node of a group that comes closest to fitting, with the cause as it occurs there."""
+
+    position: int
+    """The node's position in the cluster's node order."""
+    name: str
+    cause: Cause
+
+
 class _Rejection(Record):
     """One cause that rejects the pod on a group of nodes."""
 
@@ -176,15 +190,16 @@ class _Rejection(Record):
     evictable: bool
     """Whether evicting pods could resolve every cause on the nodes."""
 
-    def closest(self) -> tuple[int, str, Cause]:
-        """Return the position, name and cause of the first of the nodes that lack the least."""
+    def closest(self) -> _ClosestNode:
+        """Return the node that lacks the least. Of several such nodes, return the first."""
         group = self.nodes
-        if self.cause.pattern() is self.cause:  # it is the same on all nodes
-            return group.places[0], group.example.node, self.cause
-        by_node = group.cause_at(group.example.causes.index(self.cause))
-        missing = [cause.short_by() or 0 for cause in by_node.values()]
+        if self.cause.pattern() is self.cause:  # the cause has no amounts that differ by node
+            return _ClosestNode(group.places[0], group.example.node, self.cause)
+        cause_by_node = group.cause_at(group.example.causes.index(self.cause))
+        missing = [cause.short_by() or 0 for cause in cause_by_node.values()]
         index = missing.index(min(missing))
-        return group.places[index], *next(islice(by_node.items(), index, None))
+        name, cause = next(islice(cause_by_node.items(), index, None))
+        return _ClosestNode(group.places[index], name, cause)
 
 
 def blockers(
@@ -200,29 +215,36 @@ def blockers(
     skips.
     """
     rejections: dict[_Key, list[_Rejection]] = {}
-    combined: dict[tuple[_Key, ...], list[AlikeNodes]] = {}
+    groups_by_combination: dict[tuple[_Key, ...], list[AlikeNodes]] = {}
     traces = Traces.of(results)
-    by_group = [_causes(group.example) for group in traces.alike]
-    merged = _merged_subjects(by_group)
-    only_evictable = {FilterResult.UNSCHEDULABLE}
-    for group, group_causes in zip(traces.alike, by_group, strict=True):
-        causes = [(_key(cause, merged), plugin, cause) for plugin, cause in group_causes]
-        # A rule that could not be checked does not make a certain cause less important.
-        certain = [item for item in causes if item[2].outcome is not NOT_CHECKED]
-        keys = tuple({key: None for key, _, _ in certain or causes})
-        if len(keys) > 1:
-            combined.setdefault(keys, []).append(group)
-        evictable = {cause.outcome for _, _, cause in certain} == only_evictable
+    causes_by_group = [_plugins_and_causes(group.example) for group in traces.alike]
+    merged = _merged_subjects(causes_by_group)
+    for group, group_causes in zip(traces.alike, causes_by_group, strict=True):
+        causes = [(_grouping_key(cause, merged), plugin, cause) for plugin, cause in group_causes]
+        # A rule that could not be checked does not make a certain cause less important. So
+        # such rules count only on a node that has no certain cause.
+        certain = [
+            (key, plugin, cause)
+            for key, plugin, cause in causes
+            if cause.outcome is not NOT_CHECKED
+        ]
+        deciding_keys = tuple(dict.fromkeys(key for key, _, _ in certain or causes))
+        if len(deciding_keys) > 1:
+            groups_by_combination.setdefault(deciding_keys, []).append(group)
+        is_evictable = {cause.outcome for _, _, cause in certain} == {FilterResult.UNSCHEDULABLE}
         for key, plugin, cause in causes:
-            rejection = _Rejection(group, plugin, cause, keys == (key,), evictable)
+            is_only_cause = deciding_keys == (key,)
+            rejection = _Rejection(group, plugin, cause, is_only_cause, is_evictable)
             rejections.setdefault(key, []).append(rejection)
+
     combinations = [
-        Combination(tuple(subject for _, subject in keys), traces.nodes_in(parts))
-        for keys, parts in combined.items()
+        Combination(tuple(subject for _, subject in keys), traces.nodes_in(groups))
+        for keys, groups in groups_by_combination.items()
     ]
     combinations.sort(key=lambda c: (-len(c.nodes), len(c.subjects), c.subjects))
     grouped = [
-        _blocker(subject, of_subject, traces) for (_, subject), of_subject in rejections.items()
+        _make_blocker(subject, same_cause, traces)
+        for (_, subject), same_cause in rejections.items()
     ]
     grouped.sort(key=lambda blocker: _importance(blocker, len(traces)))
     return tuple(grouped), tuple(combinations)
@@ -239,8 +261,9 @@ def blockers_of_all(
     excluded = tuple(filterfalse(traces.keys().__contains__, node_names))
     if not excluded:
         return blockers(traces)
-    with_one = traces_of_all(traces, narrowed_by, [*traces, excluded[0]])
-    grouped, combinations = blockers({trace.node: trace for trace in with_one})
+    with_one_excluded = traces_of_all(traces, narrowed_by, [*traces, excluded[0]])
+    grouped, combinations = blockers({trace.node: trace for trace in with_one_excluded})
+    # The blocker of the excluded node always comes last. Extend it to all excluded nodes.
     last = replace(grouped[-1], nodes=excluded, alone=excluded, details=(Detail("", excluded),))
     return (*grouped[:-1], last), combinations
 
@@ -255,65 +278,79 @@ def _merged_subjects(by_node: Iterable[Iterable[tuple[str, Cause]]]) -> Mapping[
     for causes in by_node:
         for _, cause in causes:
             if type(cause).generic_subject is Cause.generic_subject:
-                continue  # it has no such value
+                continue  # this type of cause has no value that a shared label could leave out
             subjects.setdefault((cause.code, cause.generic_subject()), set()).add(cause.subject())
-    return {
-        (code, subject): f"{alike} ({len(values)} values)"
-        for (code, alike), values in subjects.items()
-        if len(values) > _MAX_VALUES
-        for subject in values
-    }
+    shared_labels = {}
+    for (code, generic_subject), similar in subjects.items():
+        if len(similar) > _MAX_VALUES:
+            for subject in similar:
+                shared_labels[code, subject] = f"{generic_subject} ({len(similar)} values)"
+    return shared_labels
 
 
-def _key(cause: Cause, merged: Mapping[_Key, str]) -> _Key:
+def _grouping_key(cause: Cause, merged: Mapping[_Key, str]) -> _Key:
+    """Return the cause's code and subject, or its shared label if `merged` has one for it."""
     key = cause.code, cause.subject()
     return (cause.code, merged[key]) if key in merged else key
 
 
-def _causes(trace: NodeTrace) -> list[tuple[str, Cause]]:
+def _plugins_and_causes(trace: NodeTrace) -> list[tuple[str, Cause]]:
     """Return (plugin, cause) for each cause that rejects the pod on the node.
 
     On a cordoned node, the "unschedulable" taint is left out, because it only repeats the cordon.
     """
     pairs = [(verdict.plugin, cause) for verdict in trace.verdicts for cause in verdict.causes]
     if len(pairs) > 1 and NodeCordoned in map(type, trace.causes):
-        return [pair for pair in pairs if not is_cordon_taint(pair[1])]
+        return [(plugin, cause) for plugin, cause in pairs if not is_cordon_taint(cause)]
     return pairs
 
 
-def _blocker(subject: str, rejections: Sequence[_Rejection], traces: Traces) -> Blocker:
+def _make_blocker(subject: str, rejections: Sequence[_Rejection], traces: Traces) -> Blocker:
+    """Sum up the rejections for one cause on all groups of nodes."""
+
     def nodes_of(chosen: Iterable[_Rejection]) -> tuple[str, ...]:
         return traces.nodes_in(rejection.nodes for rejection in chosen)
 
-    def rank(candidate: tuple[_Rejection, int, str, Cause]) -> tuple[object, ...]:
-        _, place, _, cause = candidate
-        return cause.short_by() or 0, _distance(cause), place
+    def closeness(candidate: tuple[_Rejection, _ClosestNode]) -> tuple[object, ...]:
+        _, node = candidate
+        return node.cause.short_by() or 0, _device_distance(node.cause), node.position
 
-    alone = [rejection for rejection in rejections if rejection.alone]
-    nearest, _, node, cause = min(((r, *r.closest()) for r in alone or rejections), key=rank)
-    details: dict[tuple[tuple[int, ...], str], list[_Rejection]] = {}
-    for rejection in rejections:
-        if rejection.cause.short_by() is None:
-            key = _distance(rejection.cause), rejection.cause.detail()
-            details.setdefault(key, []).append(rejection)
-    detailed = [
-        (far, Detail(text, nodes_of(of_detail))) for (far, text), of_detail in details.items()
-    ]
-    detailed.sort(key=lambda item: (item[0], -len(item[1].nodes), item[1].text))
+    sole_causes = [rejection for rejection in rejections if rejection.alone]
+    candidates = ((rejection, rejection.closest()) for rejection in sole_causes or rejections)
+    nearest_rejection, nearest = min(candidates, key=closeness)
     return Blocker(
         subject=subject,
         nodes=nodes_of(rejections),
-        alone=nodes_of(alone),
-        evictable=nodes_of(r for r in rejections if r.evictable),
-        checked=any(r.cause.outcome is not NOT_CHECKED for r in rejections),
-        nearest=node,
-        cause=ReportedCause.of(nearest.plugin, cause),
-        short_by=cause.short_by(),
-        details=tuple(detail for _, detail in detailed),
+        alone=nodes_of(sole_causes),
+        evictable=nodes_of(rejection for rejection in rejections if rejection.evictable),
+        checked=any(rejection.cause.outcome is not NOT_CHECKED for rejection in rejections),
+        nearest=nearest.name,
+        cause=ReportedCause.of(nearest_rejection.plugin, nearest.cause),
+        short_by=nearest.cause.short_by(),
+        details=_group_by_detail(rejections, traces),
     )
 
 
-def _distance(cause: Cause) -> tuple[int, ...]:
+def _group_by_detail(rejections: Iterable[_Rejection], traces: Traces) -> tuple[Detail, ...]:
+    """Return the value of `Blocker.details` for the rejections of one cause."""
+    groups_by_detail: dict[tuple[tuple[int, ...], str], list[AlikeNodes]] = {}
+    for rejection in rejections:
+        if rejection.cause.short_by() is None:
+            key = _device_distance(rejection.cause), rejection.cause.detail()
+            groups_by_detail.setdefault(key, []).append(rejection.nodes)
+
+    def order(entry: tuple[tuple[int, ...], Detail]) -> tuple[object, ...]:
+        distance, detail = entry
+        return distance, -len(detail.nodes), detail.text
+
+    entries = [
+        (distance, Detail(text, traces.nodes_in(groups)))
+        for (distance, text), groups in groups_by_detail.items()
+    ]
+    return tuple(detail for _, detail in sorted(entries, key=order))
+
+
+def _device_distance(cause: Cause) -> tuple[int, ...]:
     """Return a sort key for how close a node is to having the devices that the pod needs."""
     return cause.distance() if isinstance(cause, TOO_FEW_DEVICES.if_loaded) else ()
 
@@ -334,16 +371,16 @@ def _importance(blocker: Blocker, node_count: int) -> tuple[bool, bool, bool, in
 def node_results(
     traces: Iterable[NodeTrace], scores: Mapping[str, NodeScore], pod: PodView, cluster: ClusterView
 ) -> tuple[NodeResult, ...]:
-    """Return the scheduling result for each node."""
-    rows = []
+    """Return the result for each node: those with the fewest causes first, then by score."""
+    results = []
     for trace in traces:
         causes = causes_of(trace.verdicts)
         score = scores.get(trace.node)
-        total = score.total if score else None
-        there = node_usage(pod, cluster.nodes[trace.node], cluster)
-        rows.append(NodeResult(trace.node, not causes, causes, total, there))
-    rows.sort(key=lambda row: (len(row.causes), -(row.score or 0)))
-    return tuple(rows)
+        total_score = score.total if score else None
+        usage = node_usage(pod, cluster.nodes[trace.node], cluster)
+        results.append(NodeResult(trace.node, not causes, causes, total_score, usage))
+    results.sort(key=lambda result: (len(result.causes), -(result.score or 0)))
+    return tuple(results)
 
 
 def unchecked_nodes(attempt: Attempt) -> tuple[str, ...]:

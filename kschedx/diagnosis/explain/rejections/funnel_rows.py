@@ -1,4 +1,10 @@
-"""The tables of rejections, such as "3 nodes are cordoned", and of the closest node's users."""
+"""Puts into words why nodes reject a pod, such as "3 nodes are cordoned".
+
+The input is the "funnel" from `funnel.py`, which groups the nodes by their main reason to reject
+the pod. Each type of cause has a `Predicate`: words such as "are cordoned" that follow the nodes'
+names, in which "it" is the pod. `funnel_rows` makes the table of all nodes from them. The first
+part of the file lists who uses a scarce resource on the node that comes closest to fitting.
+"""
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence, Set, Sized
@@ -39,6 +45,7 @@ from kschedx.replay.engine.causes.optional import (
 from kschedx.replay.engine.causes.room import InsufficientResource
 
 _MAX_HOLDERS: Final = 3
+"""About how many users of a resource are listed for one node. The others are summed up."""
 
 
 class Holder(Record):
@@ -46,6 +53,10 @@ class Holder(Record):
 
     name: str
     amount: int
+
+
+def _largest_first(holder: Holder) -> tuple[int, str]:
+    return -holder.amount, holder.name
 
 
 class ClosestNode(Record):
@@ -73,11 +84,12 @@ class ClosestNode(Record):
         for other in reserving_pods(node, pod, cluster):
             name = f"reserved for pod {evidence.name(other.key)}"
             amounts[name] += other.spec_requests.get(resource, 0)
-        ranked = sorted((+amounts).items(), key=lambda item: (-item[1], item[0]))
-        holders = [Holder(name, amount) for name, amount in ranked]
+        holders = [Holder(name, amount) for name, amount in amounts.items() if amount > 0]
+        holders.sort(key=_largest_first)
         if len(holders) > _MAX_HOLDERS:
             rest = holders[_MAX_HOLDERS - 1 :]
-            others = Holder(format_count(len(rest), "other workload"), sum(h.amount for h in rest))
+            total = sum(holder.amount for holder in rest)
+            others = Holder(format_count(len(rest), "other workload"), total)
             holders = [*holders[: _MAX_HOLDERS - 1], others]
         allocatable = cluster.nodes[node].allocatable.get(resource, 0)
         free = max(0, allocatable - amounts.total())
@@ -86,8 +98,8 @@ class ClosestNode(Record):
 
 def describe_shortfalls(blockers: Iterable[Blocker], evidence: Evidence) -> Iterator[str]:
     """Yield one line for each resource that the pod lacks, such as "n1 is short of cpu by 500m"."""
-    for cause in evidence.causes.all(TOO_FEW_DEVICES.if_loaded)[:1]:
-        yield f"the pod claims {cause.describe_requests()}"
+    if device_causes := evidence.causes.all(TOO_FEW_DEVICES.if_loaded):
+        yield f"the pod claims {device_causes[0].describe_requests()}"
     for blocker in blockers:
         if blocker.cause.code != InsufficientResource.code or not blocker.short_by:
             continue
@@ -112,30 +124,29 @@ def _describe_holders(node: str, resource: str, evidence: Evidence) -> str:
     for other in cluster.nodes[node].pods:
         if other.requests.get(resource, 0):
             workloads.setdefault(evidence.workload_of(other.pod), []).append(other)
-    held = [
-        (sum(other.requests[resource] for other in pods), _name(workload, pods, evidence))
-        for workload, pods in workloads.items()
-    ]
-    held += [
-        (other.spec_requests[resource], f"reserved for {evidence.name(other.key)}")
-        for other in reserving_pods(node, pod, cluster)
-        if other.spec_requests.get(resource, 0)
-    ]
-    held.sort(key=lambda item: (-item[0], item[1]))
-    if len(held) > _MAX_HOLDERS + 1:
-        rest = held[_MAX_HOLDERS:]
-        held[_MAX_HOLDERS:] = [(sum(amount for amount, _ in rest), f"in {len(rest)} more")]
-    return " + ".join(f"{show(resource, amount)} {name}" for amount, name in held)
+    holders = []
+    for workload, pods in workloads.items():
+        amount = sum(other.requests[resource] for other in pods)
+        holders.append(Holder(_name_pods_on_node(workload, pods, evidence), amount))
+    for nominated in reserving_pods(node, pod, cluster):
+        if amount := nominated.spec_requests.get(resource, 0):
+            holders.append(Holder(f"reserved for {evidence.name(nominated.key)}", amount))
+    holders.sort(key=_largest_first)
+    if len(holders) > _MAX_HOLDERS + 1:  # a single further holder is named, and not summed up
+        rest = holders[_MAX_HOLDERS:]
+        others = Holder(f"in {len(rest)} more", sum(holder.amount for holder in rest))
+        holders = [*holders[:_MAX_HOLDERS], others]
+    return " + ".join(f"{show(resource, holder.amount)} {holder.name}" for holder in holders)
 
 
-def _name(workload: str, pods: list[PodView], evidence: Evidence) -> str:
+def _name_pods_on_node(workload: str, pods: list[PodView], evidence: Evidence) -> str:
     """Return a name for a workload's pods on one node, such as "web-7 (terminating)".
 
     A single pod goes by its own name, unless it is of the one-per-node kind, as in a DaemonSet.
     Otherwise the workload's name is used. A note marks terminating pods and pending resizes.
     """
-    alone = len(pods) == 1 and not is_one_per_node(pods[0].pod)
-    name = evidence.name(pods[0].key) if alone else workload
+    uses_pod_name = len(pods) == 1 and not is_one_per_node(pods[0].pod)
+    name = evidence.name(pods[0].key) if uses_pod_name else workload
     states = []
     if any(pod.terminating for pod in pods):
         states.append("terminating")
@@ -170,8 +181,8 @@ def funnel_rows(evidence: Evidence) -> tuple[FunnelRow, ...]:
     funnel = evidence.funnel
     foreign = funnel.foreign.difference(funnel.remaining_nodes) if funnel.groups else frozenset()
     rows = [
-        FunnelRow(group.cause.code, words, group.stage.permanent, group.nodes)
-        for group, words in phrased_groups(without_nodes(funnel.groups, foreign), evidence)
+        FunnelRow(group.cause.code, message, group.stage.permanent, group.nodes)
+        for group, message in phrased_groups(without_nodes(funnel.groups, foreign), evidence)
     ]
     if foreign:
         rows.append(_foreign_row(foreign, evidence))
@@ -179,31 +190,35 @@ def funnel_rows(evidence: Evidence) -> tuple[FunnelRow, ...]:
 
 
 def _foreign_row(foreign: Set[str], evidence: Evidence) -> FunnelRow:
+    """Return the one row for all nodes of the pools that the pod is not meant for."""
     access = evidence.target_pools.access
     nodes = tuple(name for name in evidence.cluster.nodes if name in foreign)
     code = placement.NodeAffinityMismatch.code
-    words = _have("labels or taints that rule it out")
+    problem = _have("labels or taints that rule it out")
     if foreign.isdisjoint(access.selected):
-        words = _LACK_LABELS
+        problem = _LACK_LABELS
     elif foreign.isdisjoint(access.tolerated):
         code = placement.UntoleratedTaint.code
-        words = _have("taints that it does not tolerate")
-    return FunnelRow(code, words.about(nodes), permanent=True, nodes=nodes, is_foreign=True)
+        problem = _have("taints that it does not tolerate")
+    return FunnelRow(code, problem.about(nodes), permanent=True, nodes=nodes, is_foreign=True)
 
 
 def _with_pools(row: FunnelRow, target_pools: TargetPools) -> FunnelRow:
+    """Return the row with its pools. In a large cluster, also set `where` to name its nodes."""
     pools = target_pools.all_pools.containing(row.nodes)
     row = replace(row, pools=tuple(pool.name for pool in pools))
     if len(target_pools.cluster.nodes) < MIN_NODES_FOR_POOLS:
         return row
-    if row.is_foreign and pools[1:]:
-        return replace(
-            row, where=f"{len(pools)} other pools" if len(pools) < len(row.nodes) else "other nodes"
-        )
-    if len(row.nodes) > len(pools) and (target_pools.prefers_pool_names or row.is_foreign):
-        where = f"pool {pools[0].name}" if len(pools) == 1 else f"{len(pools)} pools"
-        return replace(row, where=target_pools.describe_nodes(row.nodes) or where)
-    return replace(row, where=join_few_names(row.nodes))
+    # If each node is a pool of its own, naming the pools says no more than naming the nodes.
+    pools_group_nodes = len(pools) < len(row.nodes)
+    if row.is_foreign and len(pools) > 1:
+        where = f"{len(pools)} other pools" if pools_group_nodes else "other nodes"
+    elif pools_group_nodes and (target_pools.prefers_pool_names or row.is_foreign):
+        fallback = f"pool {pools[0].name}" if len(pools) == 1 else f"{len(pools)} pools"
+        where = target_pools.describe_nodes(row.nodes) or fallback
+    else:
+        where = join_few_names(row.nodes)
+    return replace(row, where=where)
 
 
 _SINGULAR: Final = {"are": "is", "have": "has", "do": "does", "lack": "lacks"}
@@ -216,14 +231,16 @@ class Predicate(NamedTuple):
     verb: str
     """The first word, in the plural."""
     rest: str
+    """The words after the verb."""
     has_colon: bool = False
-    """Whether `rest` has a colon, and so cannot follow the one in a headline."""
+    """Whether `rest` has a colon. An answer's first sentence has one already, and avoids these."""
 
     def about(self, nodes: Sized) -> str:
         """Return the words in the form that agrees with the number of nodes."""
         return f"{inflect(len(nodes), _SINGULAR.get(self.verb, self.verb), self.verb)} {self.rest}"
 
 
+# Shorthands: `_are("cordoned")` is the predicate "are cordoned".
 _are: Final = partial(Predicate, "are")
 _have: Final = partial(Predicate, "have")
 _lack: Final = partial(Predicate, "lack")
@@ -249,35 +266,41 @@ def predicate(group: RejectionGroup, evidence: Evidence) -> Predicate:
 def phrased_groups(
     groups: Iterable[RejectionGroup], evidence: Evidence
 ) -> list[tuple[RejectionGroup, str]]:
-    """Return the nodes by what is wrong with them, each group with words such as "are cordoned".
+    """Regroup the nodes by the words for their problem, and return each group with these words.
 
-    The Nodes rows and the table of all nodes both use this, so they count alike. Unavailable nodes
-    that have another main cause get a group of their own, as `Funnel.left` does not count them.
+    The short answer and the table of all nodes both use this, so their numbers agree. Unavailable
+    nodes with another main cause get a group of their own: "are cordoned, and also have ...".
     """
-    alike: dict[tuple[FunnelStage, str, tuple[Predicate, ...]], dict[str, Cause]] = {}
+    causes_by_wording: dict[tuple[FunnelStage, str, tuple[Predicate, ...]], dict[str, Cause]] = {}
     for group in groups:
         unavailable = evidence.funnel.unavailable if group.stage > FunnelStage.STATE else ()
         main = predicate(group, evidence)
         if group.causes.keys().isdisjoint(unavailable):
-            alike.setdefault((group.stage, group.cause.code, (main,)), {}).update(group.causes)
+            key = group.stage, group.cause.code, (main,)
+            causes_by_wording.setdefault(key, {}).update(group.causes)
             continue
         for node, cause in group.causes.items():
-            facts = (_unavailability(node, evidence), main) if node in unavailable else (main,)
-            alike.setdefault((group.stage, cause.code, facts), {})[node] = cause
-    return [
-        (RejectionGroup(stage, causes), ", and also ".join(each.about(causes) for each in facts))
-        for (stage, _, facts), causes in alike.items()
-    ]
+            problems = (
+                (_describe_unavailability(node, evidence), main) if node in unavailable else (main,)
+            )
+            causes_by_wording.setdefault((group.stage, cause.code, problems), {})[node] = cause
+
+    phrased = []
+    for (stage, _, predicates), causes in causes_by_wording.items():
+        text = ", and also ".join(problem.about(causes) for problem in predicates)
+        phrased.append((RejectionGroup(stage, causes), text))
+    return phrased
 
 
-def _unavailability(node: str, evidence: Evidence) -> Predicate:
-    causes = (each for each in evidence.causes.by_node[node] if stage_of(each) is FunnelStage.STATE)
-    return predicate(
-        RejectionGroup(FunnelStage.STATE, {node: min(causes, key=is_cordon)}), evidence
-    )
+def _describe_unavailability(node: str, evidence: Evidence) -> Predicate:
+    """Say why a node is unavailable. A health problem takes precedence over a cordon."""
+    causes = evidence.causes.by_node[node]
+    state_causes = (cause for cause in causes if stage_of(cause) is FunnelStage.STATE)
+    main = min(state_causes, key=is_cordon)
+    return predicate(RejectionGroup(FunnelStage.STATE, {node: main}), evidence)
 
 
-_SEVERAL_CAUSES: Final = {
+_PHRASE_FOR_MIXED_CAUSES: Final = {
     FunnelStage.VOLUMES: "cannot reach its volumes",
     FunnelStage.TAINTS: "have taints that it does not tolerate",
     FunnelStage.STATE: "are unavailable",
@@ -287,14 +310,18 @@ _SEVERAL_CAUSES: Final = {
 
 
 def describe_obstacle(groups: Sequence[RejectionGroup], evidence: Evidence) -> str:
-    """Return in a few words why the nodes reject the pod, such as "is cordoned", for a headline."""
-    if groups[1:] and len({group.stage for group in groups}) == 1:
-        return _SEVERAL_CAUSES.get(groups[0].stage, "")
+    """Return a few words on why the nodes reject the pod, for the first sentence of an answer.
+
+    An example is "is cordoned". The result is empty if no short phrase covers all the groups.
+    """
+    if len(groups) > 1 and len({group.stage for group in groups}) == 1:
+        return _PHRASE_FOR_MIXED_CAUSES.get(groups[0].stage, "")
     if len(groups) != 1 or groups[0].stage is FunnelStage.UNKNOWN:
         return ""
     group = groups[0]
-    cause = groups[0].cause
+    cause = group.cause
     has = inflect(len(group.nodes), "has", "have")
+    # These causes get a shorter phrase than in the table, without the pod, taint or label.
     if (
         isinstance(cause, neighbours.PodToBeApartFrom)
         and topology_word(cause.topology_key) == "node"
@@ -304,28 +331,27 @@ def describe_obstacle(groups: Sequence[RejectionGroup], evidence: Evidence) -> s
         return f"{has} a taint that it does not tolerate"
     if isinstance(cause, placement.NodeAffinityMismatch):
         return _LACK_LABELS.about(group.nodes)
-    found = predicate(group, evidence)
-    return "" if found.has_colon else found.about(group.nodes)
+    problem = predicate(group, evidence)
+    return "" if problem.has_colon else problem.about(group.nodes)
 
 
 def cordoned_among(nodes: Iterable[str], evidence: Evidence) -> list[str]:
     """Return those of the nodes that are cordoned, and whose labels and taints suit the pod."""
 
     def suits(name: str) -> bool:
-        causes = [
-            each for each in evidence.causes.by_node.get(name, ()) if not is_cordon_taint(each)
-        ]
-        return not any(isinstance(each, _UNSUITABLE) for each in causes)
+        causes = evidence.causes.by_node.get(name, ())
+        other_causes = [cause for cause in causes if not is_cordon_taint(cause)]
+        return not any(isinstance(cause, _LABEL_AND_TAINT_CAUSES) for cause in other_causes)
 
     views = evidence.cluster.nodes
     return sorted(name for name in nodes if views[name].node.spec.unschedulable and suits(name))
 
 
-_UNSUITABLE: Final = (placement.UntoleratedTaint, placement.NodeAffinityMismatch)
+_LABEL_AND_TAINT_CAUSES: Final = (placement.UntoleratedTaint, placement.NodeAffinityMismatch)
 
 
 def cordon_clause(nodes: Iterable[str], evidence: Evidence) -> str:
-    """Return words such as "n1 and n2 are cordoned"; empty if no such node would suit the pod."""
+    """Return words such as "n1 and n2 are cordoned"; empty if no cordoned node suits the pod."""
     names = cordoned_among(nodes, evidence)
     return f"{join_few_names(names)} {inflect(len(names), 'is', 'are')} cordoned" if names else ""
 
@@ -336,21 +362,28 @@ def name_or_count(nodes: Sequence[str]) -> str:
 
 
 def shortfall(group: RejectionGroup, evidence: Evidence) -> str:
-    """Return words such as " (at most 500m of the 2000m needed)"; empty unless room is short."""
+    """Return words such as " (at most 500m of the 2000m needed)"; empty unless room is short.
+
+    The first amount is the most that a node has free, or its whole size if all are too small.
+    """
     if not group.lacks_amount:
         return ""
-    causes = [each for each in group.causes.values() if isinstance(each, InsufficientResource)]
-    unit = evidence.unit(causes[0].resource)
+    causes = [cause for cause in group.causes.values() if isinstance(cause, InsufficientResource)]
+    resource = causes[0].resource
     requested = causes[0].requested
-    most = max(each.allocatable for each in causes)
+    unit = evidence.unit(resource)
+    most = max(cause.allocatable for cause in causes)
     when = ""
     if requested <= most:
-        most = max(0, *(each.allocatable - each.used for each in causes))
-        nodes = evidence.before.nodes if evidence.before else {}
-        now = [max(0, nodes[n].free(causes[0].resource)) for n in group.nodes if n in nodes]
-        if max(now, default=most) != most:
+        most = max(0, *(cause.allocatable - cause.used for cause in causes))
+        # After a simulated change, say so if the amount differs from what the cluster has today.
+        nodes_today = evidence.before.nodes if evidence.before else {}
+        free_today = [
+            max(0, nodes_today[name].free(resource)) for name in group.nodes if name in nodes_today
+        ]
+        if max(free_today, default=most) != most:
             when = "after the change, "
-    at_most = "at most " if causes[1:] and most else ""
+    at_most = "at most " if len(causes) > 1 and most else ""
     needed = unit.number(requested, needed=True)
     return f" ({when}{at_most}{unit.number(most)} of the {needed} needed)"
 
@@ -366,7 +399,7 @@ def describe_requirement(requirement: placement.FailedRequirement) -> str:
     return requirement.describe_requirement()
 
 
-def _taint(
+def _describe_taint(
     cause: placement.UntoleratedTaint, group: RejectionGroup, evidence: Evidence
 ) -> Predicate:
     if is_cordon_taint(cause):
@@ -379,30 +412,32 @@ def _taint(
         return _have("the control-plane taint")
     if is_startup_taint(cause.key):
         return _have(f"the startup taint {cause.key}")
-    if any(
+    values_differ = any(
         other is not cause and other.subject() != cause.subject() for other in group.causes.values()
-    ):
+    )
+    if values_differ:  # the funnel merges many taints with one key into one group
         return _have(f"a taint with the key {cause.key}")
     return _have(f"the taint {Taint(cause.key, cause.value, cause.effect)}", has_colon=True)
 
 
-def _labels(
+def _describe_labels(
     cause: placement.NodeAffinityMismatch, group: RejectionGroup, evidence: Evidence
 ) -> Predicate:
+    """Describe the first rule of the pod's node selector or affinity that the nodes fail."""
     if not cause.failed:
         return _do("not match its node affinity")
-    first = cause.failed[0]
-    if first.operator == "DoesNotExist":
-        return _have(f"the label {first.key}, which the pod avoids")
-    if first.operator == "NotIn":
-        return _have(f"{first.key}={join_few_names(first.values, 'or')}, which the pod avoids")
-    if first.operator not in ("In", "Exists"):
-        return _do(f"not meet its rule {describe_requirement(first)}")
-    found = {evidence.cluster.nodes[node].labels.get(first.key) for node in group.nodes}
-    if len(found) == 1 and first.found and all(first.values):
-        needed = join_few_names(first.values, "or")
-        return _have(f"{first.key}={first.found} instead of {needed}")
-    return _lack(f"the label {describe_requirement(first)}")
+    rule = cause.failed[0]
+    if rule.operator == "DoesNotExist":
+        return _have(f"the label {rule.key}, which the pod avoids")
+    if rule.operator == "NotIn":
+        return _have(f"{rule.key}={join_few_names(rule.values, 'or')}, which the pod avoids")
+    if rule.operator not in ("In", "Exists"):
+        return _do(f"not meet its rule {describe_requirement(rule)}")
+    node_values = {evidence.cluster.nodes[node].labels.get(rule.key) for node in group.nodes}
+    if len(node_values) == 1 and rule.found and all(rule.values):
+        needed = join_few_names(rule.values, "or")
+        return _have(f"{rule.key}={rule.found} instead of {needed}")
+    return _lack(f"the label {describe_requirement(rule)}")
 
 
 def _in_domain(topology_key: str, pod: str) -> Predicate:
@@ -411,68 +446,76 @@ def _in_domain(topology_key: str, pod: str) -> Predicate:
     return _have(pod) if word == "node" else _are(f"in a {word} with {pod}")
 
 
-def _domains(topology_key: str) -> str:
+def _plural_of_domain(topology_key: str) -> str:
     """Return what people call the domains of a topology key, such as "zones"."""
     word = topology_word(topology_key)
     return word if word == topology_key else f"{word}s"
 
 
-def _avoided(
+def _describe_avoided_pods(
     cause: neighbours.PodToBeApartFrom, group: RejectionGroup, evidence: Evidence
 ) -> Predicate:
-    keys = {each.pod for each in group.causes.values() if isinstance(each, type(cause))}
-    views = filter(None, map(evidence.cluster.find, keys))
-    owners = {evidence.workload_of(view.pod): view.pod.metadata.controller for view in views}
-    pod = "a pod that"
-    if len(owners) == 1:
-        name, controller = owners.popitem()
-        pod = f"a pod of {name}, which" if controller else f"{name}, which"
-    return _in_domain(cause.topology_key, f"{pod} its anti-affinity avoids")
+    """Describe the pods that the anti-affinity avoids, by name if they share one workload."""
+    pod_keys = {other.pod for other in group.causes.values() if isinstance(other, type(cause))}
+    views = filter(None, map(evidence.cluster.find, pod_keys))
+    controller_by_workload = {
+        evidence.workload_of(view.pod): view.pod.metadata.controller for view in views
+    }
+    if len(controller_by_workload) != 1:
+        return _in_domain(cause.topology_key, "a pod that its anti-affinity avoids")
+    workload, controller = controller_by_workload.popitem()
+    avoided = f"a pod of {workload}" if controller else workload
+    return _in_domain(cause.topology_key, f"{avoided}, which its anti-affinity avoids")
 
 
-def _resource(
+def _describe_resource(
     cause: room.InsufficientResource, group: RejectionGroup, evidence: Evidence
 ) -> Predicate:
     unit = evidence.unit(cause.resource)
     if group.stage is FunnelStage.HARDWARE:
         return _have(f"no {cause.resource}")
-    causes = (each for each in group.causes.values() if isinstance(each, room.InsufficientResource))
-    free = "" if all(each.requested > each.allocatable for each in causes) else " free"
+    causes = (other for other in group.causes.values() if isinstance(other, InsufficientResource))
+    are_all_too_small = all(other.requested > other.allocatable for other in causes)
+    free = "" if are_all_too_small else " free"
     return _have(f"too {'few' if unit.is_gpu else 'little'}{free} {unit.noun}")
 
 
-def _other(cause: Cause, group: RejectionGroup, evidence: Evidence) -> Predicate:
-    why = cause.describe_lack() if isinstance(cause, SnapshotLacks) else cause.subject()
+def _describe_other_cause(cause: Cause, group: RejectionGroup, evidence: Evidence) -> Predicate:
+    """Describe a cause that has no phrase of its own, with the cause's short label."""
+    reason = cause.describe_lack() if isinstance(cause, SnapshotLacks) else cause.subject()
     if group.stage is FunnelStage.UNKNOWN:
-        return Predicate("could", f"not be checked: {why}", has_colon=True)
-    return _cannot(f"take it: {why}", has_colon=True)
+        return Predicate("could", f"not be checked: {reason}", has_colon=True)
+    return _cannot(f"take it: {reason}", has_colon=True)
 
 
-def _reach(cause: claims.ClaimCause, group: RejectionGroup, evidence: Evidence) -> Predicate:
+def _describe_unreachable_volume(
+    cause: claims.ClaimCause, group: RejectionGroup, evidence: Evidence
+) -> Predicate:
     return _cannot(f"reach the volume of claim {evidence.name(cause.claim)}")
 
 
-def _storage(
+def _describe_storage(
     cause: claims.StorageExhausted, group: RejectionGroup, evidence: Evidence
 ) -> Predicate:
-    published = any(getattr(each, "capacities", 0) for each in group.causes.values())
-    amount = "too little free" if published else "no published"
+    # A CSI driver publishes its free storage in CSIStorageCapacity objects.
+    has_capacities = any(getattr(other, "capacities", 0) for other in group.causes.values())
+    amount = "too little free" if has_capacities else "no published"
     return _have(f"{amount} storage of class {cause.storage_class}")
 
 
 _PHRASES: Final[ByClass[Callable[[Any, RejectionGroup, Evidence], Predicate]]] = {
     # Labels, taints and the state of nodes
     placement.NodesNotSatisfying: lambda *_: _are("excluded, as it is tied to another node"),
-    placement.NodeAffinityMismatch: _labels,
+    placement.NodeAffinityMismatch: _describe_labels,
     placement.EnforcedAffinityMismatch: lambda *_: _do("not match the scheduler's addedAffinity"),
     placement.FeatureNotDeclared: lambda cause, *_: _lack(
         f"the kubelet feature {join_few_names(cause.features)}"
     ),
-    placement.UntoleratedTaint: _taint,
+    placement.UntoleratedTaint: _describe_taint,
     placement.NodeCordoned: lambda *_: _are("cordoned"),
     # Volumes
-    claims.VolumeOutOfReach: _reach,
-    claims.VolumeInOtherZone: _reach,
+    claims.VolumeOutOfReach: _describe_unreachable_volume,
+    claims.VolumeInOtherZone: _describe_unreachable_volume,
     claims.NoVolumeToBind: lambda cause, _, evidence: _have(
         f"no volume for claim {evidence.name(cause.claim)}"
     ),
@@ -482,7 +525,7 @@ _PHRASES: Final[ByClass[Callable[[Any, RejectionGroup, Evidence], Predicate]]] =
     claims.TopologyNotAllowed: lambda cause, *_: _are(
         f"outside the allowedTopologies of class {cause.storage_class}"
     ),
-    claims.StorageExhausted: _storage,
+    claims.StorageExhausted: _describe_storage,
     room.VolumeLimitReached: lambda cause, *_: _are(f"at the volume limit of {cause.driver}"),
     room.DriverNotInstalled: lambda cause, *_: _lack(f"the driver {join_few_names(cause.drivers)}"),
     room.ClaimInUse: lambda cause, _, evidence: _cannot(
@@ -499,12 +542,12 @@ _PHRASES: Final[ByClass[Callable[[Any, RejectionGroup, Evidence], Predicate]]] =
     neighbours.NoPodToBeNear: lambda cause, *_: _in_domain(
         cause.topology_key, "no pod that its affinity requires"
     ),
-    neighbours.PodToBeApartFrom: _avoided,
+    neighbours.PodToBeApartFrom: _describe_avoided_pods,
     neighbours.RepelledByPod: lambda cause, *_: _in_domain(
         cause.topology_key, "a pod whose anti-affinity repels it"
     ),
     neighbours.SkewTooLarge: lambda cause, *_: Predicate(
-        "would", f"make the spread over {_domains(cause.topology_key)} too uneven"
+        "would", f"make the spread over {_plural_of_domain(cause.topology_key)} too uneven"
     ),
     room.HostPortTaken: lambda cause, *_: _have(f"host port {cause.port} in use"),
     # kube-scheduler 1.11
@@ -532,8 +575,8 @@ _PHRASES: Final[ByClass[Callable[[Any, RejectionGroup, Evidence], Predicate]]] =
     ),
     RESOURCE_NOT_OFFERED: lambda cause, *_: _do(f"not offer {cause.resource}"),
     # Capacity
-    room.InsufficientResource: _resource,
+    room.InsufficientResource: _describe_resource,
     room.TooManyPods: lambda *_: _have("no free pod slot"),
-    Cause: _other,
+    Cause: _describe_other_cause,
 }
 """For each type of cause, the function that says what is wrong with the nodes."""

@@ -1,4 +1,9 @@
-"""The report on one pod and one node: the result of each rule, and the node's resources."""
+"""Answers "why does this pod not run on that node?" for one pod and one node.
+
+The report has the result of each of the scheduler's filter plugins, the node's resources, and
+whether preemption would help there. Unlike the real scheduler, it does not stop at the first plugin
+that rejects the pod.
+"""
 
 import enum
 from collections.abc import Iterable, Iterator
@@ -93,13 +98,14 @@ def node_report(
     Causes that reject the pod before any node is checked, such as an unbound claim, are assumed to
     be fixed.
     """
-    rejections = tuple(each.rejection for each in hypothetical.resolved)
+    assumed_fixed = hypothetical.resolved
+    rejections = tuple(problem.rejection for problem in assumed_fixed)
     report = PodOnNode(
         node=node.name,
         fits=False,
         room=node_usage(pod, node, cluster),
         rules=(),
-        supposes=tuple(text for each in hypothetical.resolved for text in assumptions(each)),
+        supposes=tuple(text for problem in assumed_fixed for text in assumptions(problem)),
         error=hypothetical.error,
     )
     rules = hypothetical.rules
@@ -112,24 +118,26 @@ def node_report(
     return replace(
         report,
         fits=not rejections and not trace.verdicts,
-        rules=_rules([*rejections, *trace.verdicts], rules.configured, rules.applicable),
+        rules=_results_by_plugin(
+            [*rejections, *trace.verdicts], rules.configured, rules.applicable
+        ),
         left_out=not rules.evaluates(node.name),
         fits_without_nominated=trace.fits_without_nominated,
     )
 
 
-def _rules(
-    verdicts: Iterable[PluginResult], configured: Iterable[str], asked: Iterable[str]
+def _results_by_plugin(
+    verdicts: Iterable[PluginResult], configured: Iterable[str], applicable: Iterable[str]
 ) -> tuple[NodeRule, ...]:
     """Return the result of each filter plugin in `configured`, in that order.
 
-    `asked` names the plugins that apply to the pod. Any other plugin is marked as not needed,
+    `applicable` names the plugins that apply to the pod. Any other plugin is marked as not needed,
     unless `verdicts` has a cause for it.
     """
     causes: dict[str, tuple[Cause, ...]] = {}
     for verdict in verdicts:
         causes[verdict.plugin] = (*causes.get(verdict.plugin, ()), *verdict.causes)
-    needed = set(asked)
+    needed = set(applicable)
     rules = []
     for plugin in dict.fromkeys([*configured, *causes]):
         verdict = PluginResult(plugin, causes.get(plugin, ()))
@@ -144,19 +152,23 @@ _RESULTS: Final = {
     FilterResult.FITS: RuleResult.PASSES,
     FilterResult.NOT_CHECKED: RuleResult.NOT_CHECKED,
 }
+"""The `RuleResult` for each filter result that is no rejection."""
 
 
 def evictions_on(node: str, preemption: Preemption | None) -> tuple[str, tuple[Victim, ...]]:
-    """Return a sentence on whether preemption helps on this node, and the pods to evict."""
+    """Return a sentence on whether preemption helps on this node, and the pods to evict.
+
+    Both are empty if the scheduler did not consider preemption for the pod on this node.
+    """
     if preemption is None or not preemption.eligible:
         return "", ()
     if (candidate := preemption.candidates.get(node)) is not None:
-        helps = "evicting pods of lower priority makes room; "
+        sentence = "evicting pods of lower priority makes room; "
         if node not in preemption.best:
-            helps += f"the scheduler would choose {preemption.best[0]} instead"
+            sentence += f"the scheduler would choose {preemption.best[0]} instead"
         else:
-            helps += preemption.unknown_reason or "the scheduler would choose this node"
-        return helps, victims_of(candidate)
+            sentence += preemption.unknown_reason or "the scheduler would choose this node"
+        return sentence, victims_of(candidate)
     if node in preemption.no_victims:
         return "no pods of lower priority on this node", ()
     if (trace := preemption.still_rejected.get(node)) is not None:

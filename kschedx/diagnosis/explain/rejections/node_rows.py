@@ -1,4 +1,10 @@
-"""The Nodes rows: why the nodes that a pod may use differ."""
+"""Writes the "Nodes" lines of an answer, such as "Nodes: n1 and n2 are cordoned".
+
+An answer's first sentence names one cause. These rows add why the other usable nodes reject the
+pod, and why the pod cannot go to a node that has room. They are made from the "funnel", which
+groups the nodes by their main cause. Its part `left` has the nodes that no label, taint or other
+permanent cause rules out. "Foreign" nodes are in pools that the pod is not meant for.
+"""
 
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from itertools import islice
@@ -30,22 +36,23 @@ from kschedx.replay.engine.causes.room import TooManyPods
 
 _MAX_ROWS: Final = 4
 _MAX_NAMES: Final = 2
+"""More nodes than this are counted instead of named."""
 
 
 def node_rows(evidence: Evidence, covered: Collection[str] = ()) -> Iterator[Row]:
     """Yield why the nodes that the pod may use reject it, and why it cannot use one with room.
 
-    `covered` are the nodes that the verdict or other rows explain. By default, that is all of
-    `evidence.left` if they have one kind of cause, and otherwise none.
+    `covered` names the nodes that the answer explains elsewhere. If it is empty, all nodes in
+    `evidence.left` count as covered, provided that they have the same kind of cause.
     """
     funnel = evidence.funnel
-    left = evidence.left
-    if not left or left[0].stage.permanent:
+    usable_groups = evidence.left
+    if not usable_groups or usable_groups[0].stage.permanent:
         return
-    if not covered and _have_one_cause(left):
+    if not covered and _have_one_cause(usable_groups):
         covered = funnel.remaining_nodes
     nodes = {*funnel.remaining_nodes, *_unavailable_nodes(evidence)}.difference(covered)
-    rows = (*rejection_rows(nodes, evidence), *_closed_with_room(covered, evidence))
+    rows = (*rejection_rows(nodes, evidence), *_rows_on_room_out_of_reach(covered, evidence))
     yield from islice(rows, _MAX_ROWS)
 
 
@@ -54,26 +61,33 @@ def rejection_rows(nodes: Iterable[str], evidence: Evidence) -> Iterator[Row]:
 
     A row on a lack of room has the free and the needed amount.
     """
-    found = phrased_groups(only_nodes(evidence.funnel.groups, nodes), evidence)
-    found.sort(key=lambda each: -len(each[0].nodes))
-    shown = found if len(found) <= _MAX_ROWS else found[: _MAX_ROWS - 1]
-    for group, words in shown:
-        yield _row(f"{named_or_counted(group.nodes, evidence)} {words}{shortfall(group, evidence)}")
-    if rest := sum(len(group.nodes) for group, _ in found[len(shown) :]):
-        yield _row(f"{rest} more nodes reject it for other reasons")
+    phrased = phrased_groups(only_nodes(evidence.funnel.groups, nodes), evidence)
+    phrased.sort(key=lambda group_and_text: -len(group_and_text[0].nodes))
+    shown = phrased if len(phrased) <= _MAX_ROWS else phrased[: _MAX_ROWS - 1]
+    for group, problem in shown:
+        names = named_or_counted(group.nodes, evidence)
+        yield _row(f"{names} {problem}{shortfall(group, evidence)}")
+    if omitted := sum(len(group.nodes) for group, _ in phrased[len(shown) :]):
+        yield _row(f"{omitted} more nodes reject it for other reasons")
 
 
 def rows_beside_obstacle(nodes: Collection[str], evidence: Evidence) -> Iterator[Row]:
-    """Yield the `rejection_rows` for a verdict with their `obstacle`: a detail if that says all."""
+    """Yield the `rejection_rows` for nodes whose problem the first sentence already names briefly.
+
+    If the only row would add nothing to that, as for a cordon, only --details shows it.
+    """
     group, *_ = only_nodes(evidence.funnel.groups, nodes)
     first, *others = rejection_rows(nodes, evidence)
-    is_plain = group.stage is FunnelStage.STATE or isinstance(group.cause, TooManyPods)
-    yield first.as_detail() if is_plain and not others else first
+    adds_nothing = group.stage is FunnelStage.STATE or isinstance(group.cause, TooManyPods)
+    yield first.as_detail() if adds_nothing and not others else first
     yield from others
 
 
 def excluded_rows(evidence: Evidence) -> Iterator[Row]:
-    """Yield why the pod may not use the other nodes, but for those of foreign pools."""
+    """Yield why the nodes outside `funnel.left` reject the pod.
+
+    Foreign nodes are left out, and so are the nodes that a pod pinned by name cannot use.
+    """
     funnel = evidence.funnel
     groups = (group for group in funnel.excluded if group.stage is not FunnelStage.PINNED)
     nodes = (node for group in groups for node in group.nodes if node not in funnel.foreign)
@@ -92,9 +106,11 @@ def _row(text: str) -> Row:
 
 
 def _unavailable_nodes(evidence: Evidence) -> Collection[str]:
-    """Return the unavailable nodes that are not in `left`, but for a few that would not help.
+    """Return the cordoned or unhealthy nodes outside `funnel.left` that the rows should mention.
 
-    If the verdict is about unavailable nodes, all count, so that it does not seem to name all.
+    If they are few compared with the usable nodes, only those count whose main cause is that they
+    are unavailable. But if the answer is about unavailable nodes, all count, so that its list of
+    them does not seem complete.
     """
     funnel = evidence.funnel
     are_few = len(funnel.remaining_nodes) >= MIN_FULL_PER_UNAVAILABLE * len(funnel.unavailable)
@@ -106,45 +122,48 @@ def _unavailable_nodes(evidence: Evidence) -> Collection[str]:
 
 
 def _have_one_cause(groups: Sequence[RejectionGroup]) -> bool:
-    """Return whether one clause covers the groups. A lack of several resources counts as one."""
+    """Return whether the groups have one kind of cause. All lacks of resources are of one kind."""
     return len({group.cause.code for group in groups}) == 1
 
 
-def _closed_with_room(covered: Collection[str], evidence: Evidence) -> Iterator[Row]:
-    """Yield one row on nodes that have room but are closed to the pod, except in foreign pools."""
+def _rows_on_room_out_of_reach(covered: Collection[str], evidence: Evidence) -> Iterator[Row]:
+    """Yield at most one row such as "n3 has room, but has the taint gpu:NoSchedule"."""
     funnel = evidence.funnel
     if funnel.left[-1].stage is FunnelStage.STATE or _is_tied_to_hosts(evidence):
         return  # nobody wonders about the room on other nodes then
-    with_room = (
-        node
-        for alike in evidence.attempt.grouped.alike
-        if all(map(_only_closes, alike.example.causes))
-        if not _hides_control_plane(alike.example.causes)
-        for node in alike.causes
-    )
-    groups = without_nodes(only_nodes(funnel.excluded, with_room), funnel.foreign.union(covered))
+    nodes_with_room: list[str] = []
+    for alike in evidence.attempt.grouped.alike:
+        causes = alike.example.causes
+        if all(map(_is_not_about_room, causes)) and not _hides_control_plane(causes):
+            nodes_with_room.extend(alike.causes)  # its keys are the names of the nodes
+    groups = only_nodes(funnel.excluded, nodes_with_room)
+    groups = without_nodes(groups, funnel.foreign.union(covered))
     if groups:
-        group = min(groups, key=lambda each: (each.is_control_plane, -len(each.nodes)))
-        nodes = named_or_counted(group.nodes, evidence)
-        have = inflect(len(group.nodes), "has", "have")
-        yield _row(f"{nodes} {have} room, but {describe_rejection(group, evidence)}")
+        # Prefer workers to the control plane, and then the largest group.
+        best = min(groups, key=lambda group: (group.is_control_plane, -len(group.nodes)))
+        nodes = named_or_counted(best.nodes, evidence)
+        have = inflect(len(best.nodes), "has", "have")
+        yield _row(f"{nodes} {have} room, but {describe_rejection(best, evidence)}")
 
 
-def _only_closes(cause: Cause) -> bool:
+def _is_not_about_room(cause: Cause) -> bool:
     """Return whether the cause is a label, a taint, or devices that the pod has on another node."""
-    return stage_of(cause) in (FunnelStage.LABELS, FunnelStage.TAINTS) or isinstance(
-        cause, DEVICES_ELSEWHERE.if_loaded
-    )
+    is_label_or_taint = stage_of(cause) in (FunnelStage.LABELS, FunnelStage.TAINTS)
+    return is_label_or_taint or isinstance(cause, DEVICES_ELSEWHERE.if_loaded)
 
 
 def _hides_control_plane(causes: Collection[Cause]) -> bool:
-    """Return whether a node of the control plane could be counted among workers with its labels."""
-    taints = [each for each in causes if isinstance(each, UntoleratedTaint)]
-    return len(taints) < len(causes) and any(each.key in CONTROL_PLANE for each in taints)
+    """Return whether a node has the control-plane taint, and also a cause that is no taint.
+
+    The funnel counts such a node under its labels, together with workers. A row would then suggest
+    that only a label keeps the pod from the room there.
+    """
+    taints = [cause for cause in causes if isinstance(cause, UntoleratedTaint)]
+    return len(taints) < len(causes) and any(taint.key in CONTROL_PLANE for taint in taints)
 
 
 def _is_tied_to_hosts(evidence: Evidence) -> bool:
-    failed = (
-        rule for each in evidence.causes.examples(NodeAffinityMismatch) for rule in each.failed
-    )
-    return any(rule.key == HOSTNAME and rule.operator == IN for rule in failed)
+    """Return whether the pod selects its nodes by their hostname label."""
+    mismatches = evidence.causes.examples(NodeAffinityMismatch)
+    failed_rules = (rule for mismatch in mismatches for rule in mismatch.failed)
+    return any(rule.key == HOSTNAME and rule.operator == IN for rule in failed_rules)

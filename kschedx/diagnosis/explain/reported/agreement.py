@@ -1,6 +1,8 @@
-"""Comparison of the real scheduler's message about a pod with the one kschedx computes.
+"""Compares the real scheduler's message about a pod with the one that kschedx computes.
 
-The real message is in the pod's PodScheduled condition. This module also parses it.
+The "recorded" message is in the pod's PodScheduled condition, such as "0/3 nodes are available: 3
+Insufficient cpu." The "replayed" one comes from kschedx's simulation of the scheduler. If they
+differ, the answer tells the user so. This module also has the parser for such messages.
 """
 
 import enum
@@ -57,6 +59,7 @@ class Replayed(Record):
 
     message: str = ""
     winners: tuple[str, ...] = ()
+    """The nodes that the simulated scheduler may choose; empty if the pod fits none."""
     held: bool = False
     """Whether the pod is kept out of the scheduling queue."""
     served: bool = True
@@ -70,14 +73,17 @@ class Replayed(Record):
 
     @classmethod
     def of(cls, attempt: Attempt, *, has_what_if_changes: bool = False) -> Self:
-        held = attempt.held.causes if attempt.held is not None else ()
-        is_unchecked = attempt.outcome is FilterResult.NOT_CHECKED
+        hold_causes = attempt.held.causes if attempt.held is not None else ()
+        if attempt.winners:
+            undecided = bool(attempt.may_reject)
+        else:
+            undecided = attempt.outcome is FilterResult.NOT_CHECKED
         return cls(
             attempt.message,
             attempt.winners,
             held=attempt.held is not None,
-            served=not any(isinstance(cause, SchedulerNotServed) for cause in held),
-            undecided=bool(attempt.may_reject) if attempt.winners else is_unchecked,
+            served=not any(isinstance(cause, SchedulerNotServed) for cause in hold_causes),
+            undecided=undecided,
             can_write_reason=attempt.can_write_reason,
             has_what_if_changes=has_what_if_changes,
         )
@@ -95,36 +101,42 @@ class FitErrorText(Record):
     """The end of the message, which is about preemption."""
 
 
-_ENVELOPE: Final = lazy_compile(r"0/(\d{1,9}) nodes are available:(.*)", re.DOTALL)
+_FIT_ERROR: Final = lazy_compile(r"0/(\d{1,9}) nodes are available:(.*)", re.DOTALL)
 _TAIL: Final = lazy_compile(
     r"\. ?(preemption: |no new claims to deallocate|not found$|still not schedulable)"
 )
-_COUNTED: Final = lazy_compile(r"(\d{1,9}) (.*)", re.DOTALL)
+"""Matches the full stop after the reasons, if PostFilter plugins have appended their own text."""
+_COUNTED_REASON: Final = lazy_compile(r"(\d{1,9}) (.*)", re.DOTALL)
+"""Matches a reason with its number of nodes, such as "3 Insufficient cpu"."""
 
 
 def parse_fit_error(message: str) -> FitErrorText | None:
     """Parse a message like "0/3 nodes are available: ..."; return None for any other text."""
-    match = _ENVELOPE.match(message)
+    match = _FIT_ERROR.match(message)
     if match is None:
         return None
     node_count = int(match.group(1))
     body = match.group(2).strip()
     tail = ""
-    if split := _TAIL.search(body):
-        body, tail = body[: split.start()], body[split.start() + 1 :].strip()
+    if tail_match := _TAIL.search(body):
+        full_stop = tail_match.start()
+        tail = body[full_stop + 1 :].strip()
+        body = body[:full_stop]
     body = body.rstrip(". ")
     tail = tail.rstrip(". ")
+
     reasons: dict[str, int] = {}
-    last = ""
-    for part in body.split(", ") if body else ():
-        if counted := _COUNTED.fullmatch(part):
-            last = counted.group(2)
-            reasons[last] = reasons.get(last, 0) + int(counted.group(1))
-        elif last:  # a reason with a comma in it
-            nodes = reasons.pop(last)
-            last = f"{last}, {part}"
-            reasons[last] = nodes
-        else:
+    reason = ""
+    parts = body.split(", ") if body else []
+    for part in parts:
+        if counted := _COUNTED_REASON.fullmatch(part):
+            reason = counted.group(2)
+            reasons[reason] = reasons.get(reason, 0) + int(counted.group(1))
+        elif reason:  # the previous reason has a comma in it, and goes on
+            count = reasons.pop(reason)
+            reason = f"{reason}, {part}"
+            reasons[reason] = count
+        else:  # a reason without a count rejects the pod before any node is evaluated
             return FitErrorText(node_count, prefilter=body, tail=tail)
     return FitErrorText(node_count, reasons=reasons, tail=tail)
 
@@ -139,13 +151,13 @@ def _first_difference(recorded: str, replayed: str) -> str:
         return f"recorded for {old.node_count} nodes, replayed for {new.node_count}"
     if old.prefilter != new.prefilter:
         return f'recorded "{old.prefilter or "per node"}", replayed "{new.prefilter or "per node"}"'
-    before = old.reasons or {}
-    now = new.reasons or {}
-    for text in sorted({*before, *now}):
-        if before.get(text, 0) != now.get(text, 0):
+    old_counts = old.reasons or {}
+    new_counts = new.reasons or {}
+    for text in sorted({*old_counts, *new_counts}):
+        if old_counts.get(text, 0) != new_counts.get(text, 0):
             return (
-                f'"{text}" recorded for {before.get(text, 0)} nodes, '
-                f"replayed for {now.get(text, 0)}"
+                f'"{text}" recorded for {old_counts.get(text, 0)} nodes, '
+                f"replayed for {new_counts.get(text, 0)}"
             )
     if old.tail != new.tail:
         return f'the end differs: recorded "{old.tail}", replayed "{new.tail}"'
@@ -162,14 +174,15 @@ def compare(pod: Pod, replayed: Replayed) -> Agreement:
         status = AgreementStatus.NOT_COMPARABLE
         difference = "recorded without the changes of --with and --without"
     # Each version has other words, or none, for the nodes that are not a DaemonSet pod's own.
-    ties = f"{PINNED_REASON}|{SELECTOR_REASON}" if is_one_per_node(pod) else ""
-    gist = _gist(condition.message, ties) if status is AgreementStatus.DIFFERS else None
-    same = bool(gist) and gist == _gist(replayed.message, ties)
-    since = condition.last_transition_time or ""
-    return Agreement(status, condition.message, since, difference, same)
+    ignored = f"{PINNED_REASON}|{SELECTOR_REASON}" if is_one_per_node(pod) else ""
+    same_reasons = False
+    if status is AgreementStatus.DIFFERS and (counts := _count_reasons(condition.message, ignored)):
+        same_reasons = counts == _count_reasons(replayed.message, ignored)
+    recorded_at = condition.last_transition_time or ""
+    return Agreement(status, condition.message, recorded_at, difference, same_reasons)
 
 
-def _gist(message: str, ignored: str = "") -> Counter[str] | None:
+def _count_reasons(message: str, ignored: str = "") -> Counter[str] | None:
     """Count the nodes for each reason in a FailedScheduling message; None if it cannot be parsed.
 
     Wordings from different Kubernetes versions, such as "Insufficient pods" and "Too many pods",
@@ -178,27 +191,34 @@ def _gist(message: str, ignored: str = "") -> Counter[str] | None:
     parsed = parse_fit_error(message)
     if parsed is None:
         return None
-    gist: Counter[str] = Counter()
-    for text, count in (parsed.reasons or {parsed.prefilter: parsed.node_count}).items():
-        if not (ignored and re.search(ignored, text)):
-            gist[next((each for each in REWORDED if re.search(each, text)), text)] += count
-    return gist
+    reasons = parsed.reasons or {parsed.prefilter: parsed.node_count}
+    counts: Counter[str] = Counter()
+    for text, count in reasons.items():
+        if ignored and re.search(ignored, text):
+            continue
+        # A reason with several wordings is counted under the pattern that matches them all.
+        key = next((pattern for pattern in REWORDED if re.search(pattern, text)), text)
+        counts[key] += count
+    return counts
 
 
 def gives_same_reasons(recorded: str, replayed: str) -> bool:
-    """Return whether two messages reject the same numbers of nodes for the same reasons.
-
-    A reason that is found before any node is checked has had several forms, with and without
-    numbers.
-    """
-    parsed = parse_fit_error(replayed)
-    if parsed is None or parsed.prefilter:
-        return bool(replayed) and (parsed.prefilter if parsed else replayed) in recorded
+    """Return whether two messages reject the same numbers of nodes for the same reasons."""
+    new = parse_fit_error(replayed)
+    if new is None:
+        return bool(replayed) and replayed in recorded
+    if new.prefilter:
+        # Versions differ in how they frame a reason that is found before any node is checked, with
+        # or without numbers. So it is enough that the recorded message contains the reason.
+        return new.prefilter in recorded
     old = parse_fit_error(recorded)
-    return bool(old and old.node_count == parsed.node_count) and _gist(recorded) == _gist(replayed)
+    if old is None or old.node_count != new.node_count:
+        return False
+    return _count_reasons(recorded) == _count_reasons(replayed)
 
 
-def _reasons(condition: PodCondition) -> Iterator[str]:
+def _reasons_in(condition: PodCondition) -> Iterator[str]:
+    """Yield the reasons in a PodScheduled condition's message, without their numbers of nodes."""
     parsed = parse_fit_error(condition.message)
     if parsed is not None:
         yield from filter(None, (parsed.prefilter, *(parsed.reasons or ()), parsed.tail))
@@ -207,19 +227,20 @@ def _reasons(condition: PodCondition) -> Iterator[str]:
 
 
 def _compare_condition(condition: PodCondition, replayed: Replayed) -> tuple[AgreementStatus, str]:
+    """Return the result of the comparison, and the text for `Agreement.difference`."""
     if not replayed.served:
         return AgreementStatus.NOT_COMPARABLE, "the message is from another scheduler"
-    gated = condition.reason == "SchedulingGated"
+    is_gated = condition.reason == "SchedulingGated"
     can_write = replayed.can_write_reason
-    if can_write is not None and not all(map(can_write, _reasons(condition))):
+    if can_write is not None and not all(map(can_write, _reasons_in(condition))):
         return AgreementStatus.NOT_COMPARABLE, "the message is from another version"
-    if gated and replayed.held:
+    if is_gated and replayed.held:
         # The API server writes this condition, with a message of its own.
         return AgreementStatus.AGREES, ""
-    if gated or replayed.held:
-        recorded = "waiting for scheduling gates" if gated else "tried"
-        now = "not tried" if replayed.held else "tried"
-        return AgreementStatus.DIFFERS, f"recorded as {recorded}, replayed as {now}"
+    if is_gated or replayed.held:
+        recorded_as = "waiting for scheduling gates" if is_gated else "tried"
+        replayed_as = "not tried" if replayed.held else "tried"
+        return AgreementStatus.DIFFERS, f"recorded as {recorded_as}, replayed as {replayed_as}"
     if replayed.undecided:
         return AgreementStatus.NOT_COMPARABLE, "the replay is undecided"
     if not condition.message:

@@ -1,4 +1,10 @@
-"""What an input leaves out about a pod, and whether a replay holds in spite of that."""
+"""Decides whether kschedx can trust its own result for a pod if the input lacks some fields.
+
+Pasted output of `kubectl describe pod` does not show the pod's affinity, for example. kschedx's
+simulation of the scheduler, the "replay", may then be wrong. It is trusted mainly if it gives the
+same reasons as the message that the real scheduler has recorded in the pod. Otherwise, `gap_in`
+returns a `Gap`, which tells the user what is missing.
+"""
 
 import re
 from collections.abc import Iterable
@@ -19,7 +25,7 @@ from kschedx.replay.engine.attempt import Attempt
 
 AFFINITY: Final = "the pod's affinity"
 OTHER_RULES: Final = "the rules of other pods"
-_WORDS: Final[dict[type[Object], dict[str, str]]] = {
+_FIELD_DESCRIPTIONS: Final[dict[type[Object], dict[str, str]]] = {
     Pod: {
         unknown.CONTAINERS: "the pod's containers",
         unknown.INIT_CONTAINERS: "the pod's init containers",
@@ -36,10 +42,14 @@ _WORDS: Final[dict[type[Object], dict[str, str]]] = {
         unknown.NODE_PODS: "the nodes' pods",
     },
 }
-"""The fields that decide most, in the order in which an answer names them."""
-_DECIDES: Final = ((unknown.ALLOCATABLE, "Insufficient"), (unknown.LABELS, "didn't match"))
-"""The fields of a node whose mere absence makes a replay give a reason."""
+"""The fields that matter most for scheduling, with the words for each, in the order of mention."""
+_REASONS_FROM_MISSING_FIELDS: Final = (
+    (unknown.ALLOCATABLE, "Insufficient"),
+    (unknown.LABELS, "didn't match"),
+)
+"""Fields of a node, each with the reason that a replay gives just because the field is missing."""
 OTHER_NODES: Final = ("the other nodes",)
+"""The value of `Gap.lacking` if the input has another number of nodes than the scheduler saw."""
 
 
 class Gap(Record):
@@ -48,9 +58,9 @@ class Gap(Record):
     lacking: tuple[str, ...]
     """What the input lacks, in words."""
     consequence: str
-    """The text of the Unsure row, on what kschedx can therefore not do."""
+    """The sentence for the user on what the input lacks, and what therefore was not checked."""
     resources: str = ""
-    """The resources that `kubectl get` must print to close the gap; empty for those of a replay."""
+    """What `kubectl get` must fetch to close the gap; empty for the kinds that any replay needs."""
     matches_no_node: bool = False
     """Whether the recorded message proves that the unknown node affinity excludes all nodes."""
     obstacle: str = ""
@@ -58,100 +68,139 @@ class Gap(Record):
 
     @classmethod
     def of(cls, lacks: tuple[str, ...], resources: str = "", recorded: str = "") -> Self:
-        text = f"{_input_lacks(lacks, recorded)}, so the cause was not checked"
+        """Return a gap with the standard sentence. `recorded` is the scheduler's message."""
+        text = f"{_describe_missing_input(lacks, recorded)}, so the cause was not checked"
         return cls(lacks, text, resources)
 
 
-def _input_lacks(lacks: tuple[str, ...], recorded: str) -> str:
-    """Return a clause that suggests an affinity only if the recorded message shows one."""
-    has_one = re.search(f"match pod (?:anti-)?affinity|{PINNED_REASON}", recorded)
-    others = [lack for lack in lacks if has_one or lack != AFFINITY]
-    if not others:
+def _describe_missing_input(lacks: tuple[str, ...], recorded: str) -> str:
+    """Return a clause such as "the input lacks the pod's tolerations".
+
+    Saying that the pod's affinity is missing would suggest that it has one. So the clause does that
+    only if the scheduler's `recorded` message shows an affinity.
+    """
+    has_affinity = re.search(f"match pod (?:anti-)?affinity|{PINNED_REASON}", recorded)
+    to_mention = [lack for lack in lacks if has_affinity or lack != AFFINITY]
+    if not to_mention:
         return "the input does not show whether the pod has an affinity"
-    return f"the input lacks {join_few_names(others)}"
+    return f"the input lacks {join_few_names(to_mention)}"
 
 
 def lacking(pod: Pod, snapshot: Snapshot) -> tuple[str, ...]:
-    """Return, in words, the most decisive fields that are unknown for this pod's replay."""
-    of_pod = snapshot.unknown_fields_of(pod)
-    of_nodes = snapshot.unknown_fields_in(Node)
-    words = [text for path, text in _WORDS[Pod].items() if path in of_pod]
-    if unknown.CONTAINERS in of_pod and unknown.VOLUMES in of_pod:
-        words = ["the pod's spec"]
-    elif unknown.AFFINITY in of_pod and (pod.spec.init_containers or pod.spec.runtime_class_name):
-        words.append("its sidecars" if pod.spec.init_containers else "its overhead")
-    words += [text for path, text in _WORDS[Node].items() if path in of_nodes]
-    return (OTHER_RULES,) if not words and snapshot.unknown_fields_in(Pod) else tuple(words)
+    """Return words for the main fields that a replay of the pod needs and the input lacks."""
+    unknown_in_pod = snapshot.unknown_fields_of(pod)
+    unknown_in_nodes = snapshot.unknown_fields_in(Node)
+    missing = [text for path, text in _FIELD_DESCRIPTIONS[Pod].items() if path in unknown_in_pod]
+    if unknown.CONTAINERS in unknown_in_pod and unknown.VOLUMES in unknown_in_pod:
+        missing = ["the pod's spec"]
+    elif unknown.AFFINITY in unknown_in_pod:
+        # Text without the affinity does not show either which init containers are sidecars, or
+        # what overhead a RuntimeClass adds.
+        if pod.spec.init_containers:
+            missing.append("its sidecars")
+        elif pod.spec.runtime_class_name:
+            missing.append("its overhead")
+    missing += [
+        text for path, text in _FIELD_DESCRIPTIONS[Node].items() if path in unknown_in_nodes
+    ]
+    if not missing and snapshot.unknown_fields_in(Pod):
+        return (OTHER_RULES,)
+    return tuple(missing)
 
 
 def has_whole_nodes(snapshot: Snapshot) -> bool:
     """Return whether the input has all fields of its nodes that decide a replay."""
-    return snapshot.unknown_fields_in(Node).isdisjoint(_WORDS[Node])
+    return snapshot.unknown_fields_in(Node).isdisjoint(_FIELD_DESCRIPTIONS[Node])
 
 
 def gap_in(attempt: Attempt, snapshot: Snapshot) -> Gap | None:
-    """Return why an attempt says nothing about the real pod; None if it does.
+    """Return why a simulated attempt cannot be trusted for the real pod; None if it can.
 
-    An unknown field may reject any node. So only the recorded message can confirm an attempt.
+    An unknown field may reject any node. So once nodes are evaluated, only the scheduler's recorded
+    message can confirm the attempt.
     """
     pod = attempt.pod.pod
     lacks = lacking(pod, snapshot)
     if not lacks:
         return None
+    indispensable = {unknown.CONTAINERS, unknown.INIT_CONTAINERS, unknown.GROUP}
+    if indispensable & snapshot.unknown_fields_of(pod):
+        return Gap.of(lacks)
+
     condition = pod.condition("PodScheduled")
     recorded = condition.message if condition is not None else ""
-    if {unknown.CONTAINERS, unknown.INIT_CONTAINERS, unknown.GROUP} & snapshot.unknown_fields_of(
-        pod
-    ):
-        return Gap.of(lacks)
     parsed = parse_fit_error(recorded)
-    count = len(snapshot.all(Node))
+    # If the pod is not tried at all, or a node is already chosen, the unknown rules do not matter.
     if attempt.held or (parsed is None and _has_chosen_node(event_subjects([pod], snapshot))):
         return None
     if not recorded:
+        # Neither do they if the pod is rejected before any node is checked.
         if attempt.prefilter and not any(volume.ephemeral for volume in pod.spec.volumes):
             return None
         return Gap.of(lacks)
+
     if gives_same_reasons(recorded, attempt.message):
-        if any(
-            text in recorded for path, text in _DECIDES if path in snapshot.unknown_fields_in(Node)
-        ):
-            return Gap.of(lacks)
-        is_same = _preempts_alike(attempt, parsed.tail if parsed else "")
-        return None if is_same else Gap.of(("the priorities and rules of other pods",))
-    if parsed is not None and parsed.node_count != count:
-        nodes = (
-            f"the input has {format_count(count, 'node')}, "
+        return _gap_despite_same_reasons(attempt, recorded, lacks, snapshot)
+    node_count = len(snapshot.all(Node))
+    if parsed is not None and parsed.node_count != node_count:
+        text = (
+            f"the input has {format_count(node_count, 'node')}, "
             f"and the message counts {parsed.node_count}"
         )
-        return Gap(OTHER_NODES, nodes)
+        return Gap(OTHER_NODES, text)
     if lacks[0] == AFFINITY and _matches_no_node(recorded) and has_whole_nodes(snapshot):
         text = f"the input lacks {AFFINITY}, so it does not show which rule the nodes fail"
         return Gap(lacks, text, matches_no_node=True)
-    return Gap(lacks, f"{_input_lacks(lacks, recorded)}, and a replay gives other reasons")
+    return Gap(
+        lacks, f"{_describe_missing_input(lacks, recorded)}, and a replay gives other reasons"
+    )
+
+
+def _gap_despite_same_reasons(
+    attempt: Attempt, recorded: str, lacks: tuple[str, ...], snapshot: Snapshot
+) -> Gap | None:
+    """Return a gap if the replay may agree with the recorded message only by chance."""
+    unknown_in_nodes = snapshot.unknown_fields_in(Node)
+    for path, reason in _REASONS_FROM_MISSING_FIELDS:
+        if path in unknown_in_nodes and reason in recorded:
+            return Gap.of(lacks)
+    parsed = parse_fit_error(recorded)
+    if _preempts_alike(attempt, parsed.tail if parsed else ""):
+        return None
+    return Gap.of(("the priorities and rules of other pods",))
 
 
 def _matches_no_node(recorded: str) -> bool:
     """Return whether the message has no other reason than the pod's rules for node labels."""
     parsed = parse_fit_error(recorded)
-    reasons = {
-        reason for reason in (parsed and parsed.reasons) or () if "[NodeAffinity]" not in reason
-    }
+    if parsed is None or not parsed.reasons:
+        return False
+    # "didn't satisfy plugin(s) [NodeAffinity]" counts the nodes that a pinned pod has skipped.
+    reasons = [reason for reason in parsed.reasons if "[NodeAffinity]" not in reason]
     return bool(reasons) and all(re.search(SELECTOR_REASON, reason) for reason in reasons)
 
 
-def _preempts_alike(attempt: Attempt, recorded: str) -> bool:
-    """Return whether the part on preemption shows no priority or rule that the replay lacks."""
-    evicts = attempt.preemption is not None and bool(attempt.preemption.candidates)
-    dry_run = parse_fit_error(recorded.partition("preemption: ")[2])
-    replayed = attempt.message.partition("preemption: ")[2]
-    if dry_run is None:
-        return not (evicts and "preemption: " in recorded)
-    after_evictions = (reason for reason in dry_run.reasons or () if "reemption" not in reason)
-    return not evicts and all(reason in replayed for reason in after_evictions)
+def _preempts_alike(attempt: Attempt, recorded_tail: str) -> bool:
+    """Return whether the replay agrees with the end of the recorded message, about preemption.
+
+    If it does not, other pods have priorities or rules that the input does not show.
+    """
+    replay_evicts = attempt.preemption is not None and bool(attempt.preemption.candidates)
+    recorded_dry_run = parse_fit_error(recorded_tail.partition("preemption: ")[2])
+    replayed_dry_run = attempt.message.partition("preemption: ")[2]
+    if recorded_dry_run is None:
+        return not (replay_evicts and "preemption: " in recorded_tail)
+    # "Preemption is not helpful" and "No preemption victims" are left out. The other reasons say
+    # why a node rejects the pod even after evictions.
+    all_reasons = recorded_dry_run.reasons or ()
+    after_evictions = (reason for reason in all_reasons if "reemption" not in reason)
+    return not replay_evicts and all(reason in replayed_dry_run for reason in after_evictions)
 
 
 def _has_chosen_node(items: Iterable[Object]) -> bool:
-    """Return whether the scheduler has picked a node, and waits for a volume without any event."""
+    """Return whether the scheduler has picked a node for one of the claims among `items`.
+
+    The pod then waits for the claim's volume, and gets no message meanwhile.
+    """
     claims = (item for item in items if isinstance(item, PersistentVolumeClaim))
     return any(SELECTED_NODE in claim.metadata.annotations for claim in claims)

@@ -1,4 +1,9 @@
-"""The state of a pod on its node: how far it has started, or why the kubelet has rejected it."""
+"""Describes a pod for which a node is already chosen, but that does not run there.
+
+There are three cases. `Placement` is a pod that is bound to a node and may still be starting.
+`Nomination` is a pod that waits for its preemption victims to leave. `RejectedPods` are pods that a
+kubelet has refused, as with the reason OutOfcpu.
+"""
 
 from collections.abc import Iterable, Iterator, Sequence
 
@@ -46,12 +51,15 @@ class Placement(Record):
     @published
     def stuck(self) -> bool:
         """Whether the pod is still Pending, and is not simply starting."""
-        return self.progress is not None and (
-            bool(self.volumes) or not self.progress.is_starting_normally
-        )
+        if self.progress is None:
+            return False
+        return bool(self.volumes) or not self.progress.is_starting_normally
 
     def paragraphs(self, *, ended: bool) -> Iterator[TopicParagraph]:
-        """Yield paragraphs on why the pod is not ready and on whether it still fits its node."""
+        """Yield paragraphs on why the pod is not ready and on whether it still fits its node.
+
+        `ended` says whether the pod has succeeded or failed.
+        """
         for wait in self.waits:
             yield Topic.KUBELET, wait
         if not self.node_known:
@@ -97,10 +105,10 @@ def terminating_victims(pod: PodView, cluster: ClusterView) -> tuple[PodView, ..
 
 def kubelet_waits(pod: Pod) -> tuple[str, ...]:
     """Return the messages in a scheduled pod's status that explain why it is not ready."""
-    return tuple(dict.fromkeys(map(without_credentials, _waits(pod))))
+    return tuple(dict.fromkeys(map(without_credentials, _status_messages(pod))))
 
 
-def _waits(pod: Pod) -> Iterator[str]:
+def _status_messages(pod: Pod) -> Iterator[str]:
     status = pod.status
     if status.reason or status.message:
         yield ": ".join(part for part in (status.reason, status.message) if part)
@@ -115,9 +123,10 @@ def _waits(pod: Pod) -> Iterator[str]:
         yield "the pod's sandbox, network or volumes are not ready"
     for container in (*status.init_container_statuses, *status.container_statuses):
         waiting = container.state.waiting
-        count = container.restart_count
+        restart_count = container.restart_count
+        # PodInitializing only says that an init container has not finished.
         if waiting is not None and waiting.reason != "PodInitializing":
-            restarts = f", restarted {count} times" if count else ""
+            restarts = f", restarted {restart_count} times" if restart_count else ""
             message = f": {waiting.message}" if waiting.message else ""
             yield f"container {container.name} is waiting: {waiting.reason}{restarts}{message}"
 
@@ -144,8 +153,9 @@ def is_rejected(pod: Pod) -> bool:
     status = pod.status
     if status.phase != FAILED or not pod.spec.node_name:
         return False
-    said = Reported.of(status.reason, status.message).phrase(Meaning.REJECTED)
-    return bool(status.reason.startswith(OUT_OF) or status.reason in REJECTIONS or said)
+    has_known_reason = status.reason.startswith(OUT_OF) or status.reason in REJECTIONS
+    rejection_phrase = Reported.of(status.reason, status.message).phrase(Meaning.REJECTED)
+    return has_known_reason or bool(rejection_phrase)
 
 
 def rejection_reason(error: str) -> str:
@@ -160,44 +170,55 @@ def rejection_reason(error: str) -> str:
 
 
 def rejected_pods(pods: Iterable[Pod], snapshot: Snapshot) -> tuple[RejectedPods, ...]:
-    """Group the rejected ones among the pods. Leftovers come last, and larger groups first."""
-    rejected = sorted(filter(is_rejected, pods), key=_creation_order, reverse=True)
-    by_owner = pods_by_owner(snapshot) if rejected else {}
-    replaced: dict[Owner | None, bool] = {None: False}
-    groups: dict[tuple[bool, str], list[Pod]] = {}
-    for pod in rejected:
+    """Group the pods that a kubelet has rejected by their reason, the larger groups first.
+
+    Pods that their workload has replaced form groups of their own, which come last.
+    """
+    newest_first = sorted(filter(is_rejected, pods), key=_creation_order, reverse=True)
+    by_owner = pods_by_owner(snapshot) if newest_first else {}
+    has_recovered: dict[Owner | None, bool] = {None: False}  # nothing replaces a bare pod
+    members_by_key: dict[tuple[bool, str], list[Pod]] = {}
+    for pod in newest_first:
         workload = template_owner(pod, snapshot)
         owner = owner_of(pod.metadata) if workload is None else Owner.of(workload)
-        if owner not in replaced:
+        if owner not in has_recovered:
             wanted = None if workload is None else workload.desired_pods
-            replaced[owner] = _is_replaced(pod, by_owner.get(owner, ()), wanted)
-        groups.setdefault((replaced[owner], pod.status.reason), []).append(pod)
-    found = (
+            has_recovered[owner] = _is_replaced(pod, by_owner.get(owner, ()), wanted)
+        members_by_key.setdefault((has_recovered[owner], pod.status.reason), []).append(pod)
+
+    groups = [
         RejectedPods(
-            error,
-            rejection_reason(error),
-            leftover,
-            tuple(pod.key for pod in members),
-            tuple(dict.fromkeys(workload_name(pod, snapshot) for pod in members)),
-            tuple(sorted({pod.spec.node_name for pod in members})),
-            tuple(dict.fromkeys(top_workload(pod, snapshot) for pod in members)),
+            error=error,
+            message=rejection_reason(error),
+            leftover=leftover,
+            pods=tuple(pod.key for pod in members),
+            workloads=tuple(dict.fromkeys(workload_name(pod, snapshot) for pod in members)),
+            nodes=tuple(sorted({pod.spec.node_name for pod in members})),
+            owners=tuple(dict.fromkeys(top_workload(pod, snapshot) for pod in members)),
         )
-        for (leftover, error), members in groups.items()
-    )
-    return tuple(sorted(found, key=lambda each: (each.leftover, -len(each.pods), each.error)))
+        for (leftover, error), members in members_by_key.items()
+    ]
+    return tuple(sorted(groups, key=lambda group: (group.leftover, -len(group.pods), group.error)))
 
 
 def _creation_order(pod: Pod) -> tuple[str, str]:
     return pod.metadata.creation_timestamp or "", pod.key
 
 
-def _is_replaced(newest: Pod, siblings: Sequence[Pod], wanted: int | None) -> bool:
-    """Return whether a workload has its `wanted` pods, apart from those a kubelet may still reject.
+def _is_replaced(newest_rejected: Pod, siblings: Sequence[Pod], wanted: int | None) -> bool:
+    """Return whether a workload has its `wanted` number of pods again.
 
-    If that number is unknown, a pod that is newer than the `newest` rejected one is enough.
+    If that number is unknown, one pod that is no older than `newest_rejected` is enough.
     """
-    active = (pod for pod in siblings if not (pod.terminal or pod.terminating))
-    living = [p for p in active if p.status.start_time or not (p.pending and p.spec.node_name)]
+    replacements = []
+    for pod in siblings:
+        # A kubelet sets `startTime` once it has seen the pod. Until then, it may still reject it.
+        may_be_rejected = pod.pending and pod.spec.node_name and not pod.status.start_time
+        if not (pod.terminal or pod.terminating or may_be_rejected):
+            replacements.append(pod)
     if wanted is None:
-        return any(_creation_order(pod)[0] >= _creation_order(newest)[0] for pod in living)
-    return len(living) >= wanted
+        rejected_created = newest_rejected.metadata.creation_timestamp or ""
+        return any(
+            (pod.metadata.creation_timestamp or "") >= rejected_created for pod in replacements
+        )
+    return len(replacements) >= wanted

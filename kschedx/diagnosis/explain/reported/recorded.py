@@ -1,6 +1,8 @@
-"""Translation of the scheduler message recorded in a pod's status into plain words.
+"""Translates the scheduler's message in a pod's status into plain words.
 
-This message is the only evidence if the snapshot has no nodes.
+The message, such as "0/5 nodes are available: 2 Insufficient cpu, 3 node(s) had untolerated taint",
+is split into its reasons. Each gets an explanation, and those about the nodes that the pod is meant
+for come first. This message is the only evidence if kschedx could not read the nodes.
 """
 
 import re
@@ -30,14 +32,14 @@ from kschedx.model.ecosystem.scheduler_advice import (
 from kschedx.model.ecosystem.scheduler_reasons import MEANINGS
 
 _MAX_SUMMARY_LENGTH: Final = 110
-_PUBLIC: Final = (
+_NAMELESS_REASONS: Final = (
     r"Insufficient (?:cpu|memory|ephemeral-storage|hugepages-(?:2Mi|1Gi)|(?:nvidia|amd)\.com/gpu)",
     r"node\(s\) (?:were|had) (?:not ready|(?:memory|disk|pid) pressure|unavailable network)",
     r"node\(s\) didn't satisfy plugin\(s\) \[NodeAffinity\]",
     r"pod has unbound (?:immediate )?PersistentVolumeClaims",
     *(pattern for pattern, _, _ in MEANINGS if not re.search(r"\\[Sw]|\.[*+]", pattern)),
 )
-"""The patterns of the reasons that consist of fixed words."""
+"""The patterns of the reasons that consist of fixed words, and so contain no private names."""
 _ANY_TAINT: Final = "node(s) had untolerated taint(s)"
 _NO_NODES: Final = "no nodes available to schedule pods"
 _NOT_ELIGIBLE: Final = {
@@ -46,6 +48,7 @@ _NOT_ELIGIBLE: Final = {
         "it waits for evicted pods to terminate"
     ),
 }
+"""The scheduler's reasons for not trying a preemption, each with its plain wording."""
 
 
 class RecordedReason(Record):
@@ -80,7 +83,10 @@ class RecordedMessage(Record):
     """Whether the input has the cordoned nodes, and all of them belong to the control plane."""
 
     def rank(self, reason: RecordedReason) -> int:
-        """Return how unlikely it is that the pod is meant for the nodes with this reason."""
+        """Return how unlikely it is that the pod is meant for the nodes with this reason.
+
+        The reasons with the lowest rank matter most.
+        """
         is_cordon = re.search(CORDON_REASON, reason.text) is not None
         if is_cordon and self.only_control_plane_is_cordoned and reason.nodes < self.node_count:
             return NOT_MEANT
@@ -88,27 +94,31 @@ class RecordedMessage(Record):
 
     @property
     def by_weight(self) -> list[RecordedReason]:
-        """The reasons of the pod's own nodes first, and without those that only tie it to them."""
-        ties = f"{PINNED_REASON}|{SELECTOR_REASON}" if self.is_daemon else PINNED_REASON
-        found = [
-            reason for reason in self.reasons if not re.search(ties, reason.text)
-        ] or self.reasons
+        """The reasons, the most important first: volumes, and then by `rank`.
+
+        Reasons that only say that the pod is pinned to another node are left out, unless there are
+        no others.
+        """
+        pinning = f"{PINNED_REASON}|{SELECTOR_REASON}" if self.is_daemon else PINNED_REASON
+        informative = [reason for reason in self.reasons if not re.search(pinning, reason.text)]
         return sorted(
-            found, key=lambda reason: (not re.search(FIRST_REASONS, reason.text), self.rank(reason))
+            informative or self.reasons,
+            key=lambda reason: (not re.search(FIRST_REASONS, reason.text), self.rank(reason)),
         )
 
     @property
     def is_pinned(self) -> bool:
         """Whether the pod may use only one node."""
-        others = sum(
+        skipped_nodes = sum(
             reason.nodes for reason in self.reasons if re.search(PINNED_REASON, reason.text)
         )
-        return self.is_daemon or 0 < others == self.node_count - 1
+        return self.is_daemon or 0 < skipped_nodes == self.node_count - 1
 
     @property
     def short_resources(self) -> list[str]:
-        found = (re.fullmatch(r"Insufficient (\S+)", reason.text) for reason in self.reasons)
-        return [match[1] for match in found if match]
+        """The resources that the message calls "Insufficient", such as cpu."""
+        matches = (re.fullmatch(r"Insufficient (\S+)", reason.text) for reason in self.reasons)
+        return [match[1] for match in matches if match]
 
     @property
     def no_eviction_helps(self) -> bool:
@@ -119,23 +129,26 @@ class RecordedMessage(Record):
     def summary(self) -> str:
         """The reason that matters most, and the number of further reasons."""
         first, *others = self.by_weight
-        total = format_count(self.node_count, "node")
-        nodes = f" for {first.nodes} of {total}" if first.nodes else ""
-        nodes = " for its own node" if self.is_pinned and first.nodes == 1 and not others else nodes
+        if self.is_pinned and first.nodes == 1 and not others:
+            nodes = " for its own node"
+        elif first.nodes:
+            nodes = f" for {first.nodes} of {format_count(self.node_count, 'node')}"
+        else:
+            nodes = ""
         more = f", and {format_count(len(others), 'other reason')}" if others else ""
-        # The name of the plugin would leave no room for the cause.
+        # Drop the prefix 'running PreBind plugin ...', which would leave no room for the cause.
         text = re.sub(rf"^(?:error while )?{PRE_BIND_REASON}[^:]*: ", "", first.text)
         return f"{quoted(text, _MAX_SUMMARY_LENGTH)}{nodes}{more}"
 
     def rows(self, limit: int, source: Origin | None) -> Iterator[Row]:
-        """Yield a row for each reason in plain words. Those beyond `limit` are details."""
-        for place, reason in enumerate(self.by_weight):
-            row = partial(Row, source=source, is_detail=place >= limit)
-            words = f'"{reason.text}"' if reason.message == reason.text else reason.message
+        """Yield a row for each reason in plain words. Only --details shows those beyond `limit`."""
+        for position, reason in enumerate(self.by_weight):
+            make_row = partial(Row, source=source, is_detail=position >= limit)
+            text = f'"{reason.text}"' if reason.message == reason.text else reason.message
             if reason.nodes:
-                yield row(Label.NODES, f"{format_count(reason.nodes, 'node')}: {words}")
+                yield make_row(Label.NODES, f"{format_count(reason.nodes, 'node')}: {text}")
             elif reason.message != reason.text:
-                yield row(Label.WHY, words)
+                yield make_row(Label.WHY, text)
 
     @property
     def title(self) -> str:
@@ -158,12 +171,16 @@ def recorded_message(pod: Pod) -> RecordedMessage | None:
     text = condition.message
     recorded_at = condition.last_transition_time or ""
     parsed = parse_fit_error(text)
-    if parsed is None:
-        return RecordedMessage(text, recorded_at, 0, (_reason(text.rstrip("."), 0),), "")
+    if parsed is None:  # the whole message is one reason, without any number of nodes
+        return RecordedMessage(text, recorded_at, 0, (_translate_reason(text.rstrip("."), 0),), "")
     counts = parsed.reasons or {parsed.prefilter: parsed.node_count}
-    reasons = [_reason(reason_text, nodes) for reason_text, nodes in counts.items() if reason_text]
+    reasons = [
+        _translate_reason(reason_text, nodes)
+        for reason_text, nodes in counts.items()
+        if reason_text
+    ]
     reasons.sort(key=lambda reason: (-reason.nodes, reason.text))
-    preemption = _preemption(parsed.tail)
+    preemption = _translate_preemption(parsed.tail)
     is_daemon = workload_kind(pod.metadata.controller).one_per_node
     return RecordedMessage(
         text, recorded_at, parsed.node_count, tuple(reasons), preemption, is_daemon
@@ -184,41 +201,48 @@ def quoted_reason(pod: Pod) -> str:
 
 
 def without_names(message: str) -> str:
-    """Return a scheduler's message with only its numbers and known words; empty if it has others.
+    """Return a scheduler's message without any private names, for a redacted snapshot.
 
-    A taint loses its key and value. The part on preemption stays only if it has no other words.
+    Only numbers and fixed wordings are kept, and a taint loses its key and value. The result is
+    empty if a reason has other words. If only the part on preemption has such words, that part is
+    dropped.
     """
     parsed = parse_fit_error(message)
     if parsed is None:
         return message if message == _NO_NODES else ""
     counts = Counter[str]()
-    for text, nodes in (parsed.reasons or {parsed.prefilter: 0}).items():
+    original_counts = parsed.reasons or {parsed.prefilter: 0}
+    for text, nodes in original_counts.items():
         is_taint = re.match(r"node\(s\) had (untolerated )?taint", text)
         counts[_ANY_TAINT if is_taint else text] += nodes
-    if not all(any(re.fullmatch(pattern, text) for pattern in _PUBLIC) for text in counts):
-        return ""
+    for text in counts:
+        if not any(re.fullmatch(pattern, text) for pattern in _NAMELESS_REASONS):
+            return ""
     reasons = ", ".join(
         sorted(f"{nodes} {text}" if nodes else text for text, nodes in counts.items())
     )
-    rest = parsed.tail.partition("preemption: ")[2]
-    tail = without_names(rest) if rest and "preemption: " not in rest else ""
+    # The part on preemption has the same form as the whole message.
+    dry_run = parsed.tail.partition("preemption: ")[2]
+    tail = without_names(dry_run) if dry_run and "preemption: " not in dry_run else ""
     message = f"0/{parsed.node_count} nodes are available: {reasons}."
     return f"{message} preemption: {tail}" if tail else message
 
 
-def _reason(text: str, nodes: int) -> RecordedReason:
+def _translate_reason(text: str, nodes: int) -> RecordedReason:
+    """Return a reason with its plain wording, or with the scheduler's if kschedx knows none."""
     for pattern, meaning, look_at in MEANINGS:
         if match := re.fullmatch(pattern, text):
             return RecordedReason(text, match.expand(meaning), look_at, nodes)
     return RecordedReason(text, text, "", nodes)
 
 
-def _preemption(tail: str) -> str:
+def _translate_preemption(tail: str) -> str:
+    """Translate the end of a scheduler's message, about preemption; empty if it is unknown."""
     text = tail.rpartition("preemption: ")[2]
     parsed = parse_fit_error(text)
     if parsed is None:
         return _NOT_ELIGIBLE.get(text, "")
     return "; ".join(
-        f"{format_count(nodes, 'node')}: {_reason(reason_text, nodes).message}"
+        f"{format_count(nodes, 'node')}: {_translate_reason(reason_text, nodes).message}"
         for reason_text, nodes in (parsed.reasons or {}).items()
     )

@@ -1,7 +1,9 @@
-"""The In use row: the measured use that explains why a pod finds no room.
+"""Writes the "In use" lines of an answer: measured usage that explains why a pod finds no room.
 
-If the pod's own request is the cause, that is the use of its workload. Otherwise it is the
-oversized requests on its nodes. If there are none, it is the use of the closest node.
+The scheduler counts requests, so nodes can be full while they are nearly idle. If the pod's own
+request is the cause, the line shows what the running pods of its workload use. Otherwise it names
+workloads on its nodes that request far more than they use: "Deployment wiki uses 20m of its 2500m
+cpu". Failing that, it shows the total usage of the node that comes closest to fitting.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -22,53 +24,68 @@ from kschedx.model.cluster.use import (
     was_oom_killed,
 )
 
-_FAILED: Final = "not known: the request to the metrics API (metrics.k8s.io) failed or timed out"
+_METRICS_FAILED: Final = (
+    "not known: the request to the metrics API (metrics.k8s.io) failed or timed out"
+)
 
 
 def with_use(used_by: Iterable[Row], shortage: Shortage, evidence: Evidence) -> Iterator[Row]:
-    """Yield the In use rows, and then `used_by`. That is a detail if an idle workload is named."""
+    """Yield the "In use" rows, and then the `used_by` rows on who requests the resource.
+
+    If an "In use" row names an idle workload, only --details shows the `used_by` rows.
+    """
     lacking = [name for name in shortage.lacks(shortage.closest) if name in MEASURED]
     replicas = running_replicas(evidence.pod, evidence.snapshot)
     if have_metrics_failed(evidence.snapshot):
         # What others use cannot help a pod that is too large for an empty node.
         if lacking and (replicas or not shortage.too_small):
-            yield Row(Label.IN_USE, _FAILED)
+            yield Row(Label.IN_USE, _METRICS_FAILED)
         yield from used_by
         return
-    earlier = _earlier_requests(replicas, shortage, evidence)
-    own = list(filter(None, (_own_row(replicas, name, shortage, evidence) for name in earlier)))
-    yield from own
+
+    old_requests = _earlier_requests(replicas, shortage, evidence)
+    workload_rows = []
+    for resource in old_requests:
+        if row := _row_on_own_workload(replicas, resource, shortage, evidence):
+            workload_rows.append(row)
+    yield from workload_rows
     if shortage.too_small:
         return
-    fitted_before = all(amount <= shortage.most_free(name) for name, amount in earlier.items())
-    idle = []
-    if not (own and fitted_before):
-        idle = list(_idle_rows(lacking, shortage, evidence, with_own=not own))
-    yield from idle
-    totals = filter(None, (_node_row(shortage.closest, name, evidence) for name in lacking))
-    yield from (row.as_detail() if own or idle else row for row in totals)
-    yield from (row.as_detail() if idle else row for row in used_by)
+
+    # If the old requests would still fit, their increase is the cause, and not other workloads.
+    fitted_before = all(amount <= shortage.most_free(name) for name, amount in old_requests.items())
+    idle_rows = []
+    if not (workload_rows and fitted_before):
+        idle_rows = list(
+            _rows_on_idle_workloads(lacking, shortage, evidence, with_own=not workload_rows)
+        )
+    yield from idle_rows
+    for resource in lacking:
+        if node_total := _row_on_whole_node(shortage.closest, resource, evidence):
+            yield node_total.as_detail() if workload_rows or idle_rows else node_total
+    yield from (row.as_detail() if idle_rows else row for row in used_by)
 
 
 def _earlier_requests(
     replicas: Sequence[Pod], shortage: Shortage, evidence: Evidence
 ) -> dict[str, int]:
-    """Return what the running pods request of each resource whose new request is to blame.
+    """Return the lowest request among the running replicas, for each resource that is to blame.
 
-    That is a request which has risen, or which no node could ever hold.
+    A resource is to blame if the waiting pod requests more of it than a running replica does, or
+    more than any node could ever hold.
     """
-    earlier = {}
+    old_requests = {}
     views = [evidence.cluster.view(pod) for pod in replicas]
-    for resource in filter(MEASURED.__contains__, shortage.resources):
-        least = min((view.spec_requests.get(resource, 0) for view in views), default=None)
-        if least is None:
+    for resource in shortage.resources:
+        if resource not in MEASURED or not views:
             continue
-        if least < shortage.need(resource) or shortage.exceeds_all(resource):
-            earlier[resource] = least
-    return earlier
+        lowest = min(view.spec_requests.get(resource, 0) for view in views)
+        if lowest < shortage.need(resource) or shortage.exceeds_all(resource):
+            old_requests[resource] = lowest
+    return old_requests
 
 
-def _own_row(
+def _row_on_own_workload(
     pods: Sequence[Pod], resource: str, shortage: Shortage, evidence: Evidence
 ) -> Row | None:
     """Return what the workload's running pods use, beside the new request; None without metrics."""
@@ -76,40 +93,50 @@ def _own_row(
     if not uses:
         return None
     unit = evidence.unit(resource)
-    who = inflect(len(pods), "its running pod uses", "its running pods use up to")
-    text = f"{who} {unit.part(max(uses))} {unit.noun}"
+    subject = inflect(len(pods), "its running pod uses", "its running pods use up to")
+    text = f"{subject} {unit.part(max(uses))} {unit.noun}"
     if len(uses) < len(pods):
         text += f" (measured in {len(uses)} of {len(pods)})"
     text += f", and the new one requests {unit.number(shortage.need(resource), needed=True)}"
     # A sample of a container that is killed at its limit says too little about its need.
-    killed = (was_oom_killed(pod, each.name) for pod in pods for each in pod.spec.containers)
-    if resource == MEMORY and any(killed):
+    if resource == MEMORY and any(
+        was_oom_killed(pod, container.name) for pod in pods for container in pod.spec.containers
+    ):
         text += f". {inflect(len(pods), 'The', 'A')} running pod was OOMKilled"
     return Row(Label.IN_USE, text)
 
 
-def _idle_rows(
+def _rows_on_idle_workloads(
     lacking: Sequence[str], shortage: Shortage, evidence: Evidence, *, with_own: bool
 ) -> Iterator[Row]:
-    """Yield the oversized requests on the nodes that lack only the scarcest resource.
+    """Yield a row on the oversized requests on the nodes that lack only the scarcest resource.
 
-    If every node lacks several resources, yield a row for each that the closest node lacks.
+    If every node lacks several resources, yield a row for each resource in `lacking`, which are
+    those that the closest node lacks. `with_own` lets the rows name the pod's own workload too.
     """
     nodes = shortage.near_nodes or [shortage.closest]
     resources = [shortage.resource] if shortage.near_nodes else lacking
-    for resource in filter(MEASURED.__contains__, resources):
+    for resource in resources:
+        if resource not in MEASURED:
+            continue
         requests = idle_requests(resource, nodes, evidence)
         if not with_own:
             requests = [r for r in requests if evidence.workload_of(r.pod) != evidence.own_workload]
         if requests:
-            first, *others = requests
-            clauses = [_clause(first, resource, evidence, is_first=True)]
-            clauses += (_clause(each, resource, evidence, is_first=False) for each in others)
+            clauses = [
+                _describe_usage(request, resource, evidence, is_first=position == 0)
+                for position, request in enumerate(requests)
+            ]
             yield Row(Label.IN_USE, join_all(clauses))
 
 
-def _clause(request: OversizedRequest, resource: str, evidence: Evidence, *, is_first: bool) -> str:
-    """Return words such as "Deployment wiki uses 20m of its 2500m cpu", or fewer if not first."""
+def _describe_usage(
+    request: OversizedRequest, resource: str, evidence: Evidence, *, is_first: bool
+) -> str:
+    """Return words such as "Deployment wiki uses 20m of its 2500m cpu".
+
+    Later items of a list are shorter: "Deployment blog 10m of 900m".
+    """
     unit = evidence.unit(resource)
     name = evidence.workload_of(request.pod)
     if len(request.pod.spec.containers) > 1:
@@ -124,7 +151,7 @@ def _clause(request: OversizedRequest, resource: str, evidence: Evidence, *, is_
     return f"{name} uses {used} of its {requested} {unit.noun}{per_pod}"
 
 
-def _node_row(node: str, resource: str, evidence: Evidence) -> Row | None:
+def _row_on_whole_node(node: str, resource: str, evidence: Evidence) -> Row | None:
     """Return what all pods of a node use of their requests; None if none of them has metrics."""
     pods = evidence.cluster.nodes[node].pods
     uses = ((view, use_of(view.pod, resource, evidence.snapshot)) for view in pods)

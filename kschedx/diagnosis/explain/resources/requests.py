@@ -1,4 +1,10 @@
-"""The parts of a pod's requests, what has raised them, and the fragmentation of free resources."""
+"""Explains a pod's resource requests: what they consist of, and what has raised them.
+
+A user who wrote 500m cpu wants to know why the scheduler counts 2 cpu. `resource_request` splits
+the total into containers, sidecars and overhead. `request_origins` finds what has added to the
+template, such as a LimitRange or an injected container. `fragmentations` finds the resources of
+which the nodes have enough in total, but no single node does.
+"""
 
 import enum
 from collections.abc import Iterator
@@ -26,6 +32,7 @@ from kschedx.replay.engine.causes.room import InsufficientResource, TooManyPods
 
 _MAX_PARTS_SHOWN: Final = 6
 _ROUND_TO_CORES_FROM_MILLI: Final = 100_000
+"""From this many millicores, a total is rounded down to whole cores."""
 
 
 class PartKind(enum.StrEnum):
@@ -111,30 +118,36 @@ def resource_request(pod: PodView, resource: str) -> ResourceRequest:
     spec = pod.pod.spec
     parts = [_part(PartKind.CONTAINER, c, resource) for c in spec.containers]
     parts += [_part(PartKind.SIDECAR, c, resource) for c in spec.init_containers if c.restartable]
-    containers = sum(part.amount for part in parts)
+    containers_total = sum(part.amount for part in parts)
     init_container = ""
-    for during_init in _during_init(spec.init_containers, resource):
-        needed = sum(part.amount for part in during_init)
-        if needed > containers:
-            parts, containers, init_container = during_init, needed, during_init[0].name
+    # The pod's request is the most that it needs at any time, which may be during its startup.
+    for init_parts in _parts_during_init(spec.init_containers, resource):
+        init_total = sum(part.amount for part in init_parts)
+        if init_total > containers_total:
+            parts = init_parts
+            containers_total = init_total
+            init_container = init_parts[0].name
     pod_level = spec.resources.requests if spec.resources is not None else {}
     if pod.accounting.pod_level and resource in pod_level and supported_at_pod_level(resource):
-        whole = scheduler_amount(resource, pod_level[resource])
-        parts, init_container = [RequestPart(PartKind.POD_LEVEL, "", whole)], ""
+        pod_amount = scheduler_amount(resource, pod_level[resource])
+        parts = [RequestPart(PartKind.POD_LEVEL, "", pod_amount)]
+        init_container = ""
     if resource in spec.overhead:
-        more = scheduler_amount(resource, spec.overhead[resource])
-        parts = [*parts, RequestPart(PartKind.OVERHEAD, spec.runtime_class_name or "", more)]
+        overhead = scheduler_amount(resource, spec.overhead[resource])
+        parts = [*parts, RequestPart(PartKind.OVERHEAD, spec.runtime_class_name or "", overhead)]
     return ResourceRequest(
         resource,
         pod.spec_requests.get(resource, 0),
         tuple(part for part in parts if part.amount),
-        containers,
+        containers_total,
         init_container,
     )
 
 
-def _during_init(containers: tuple[Container, ...], resource: str) -> Iterator[list[RequestPart]]:
-    """Yield the requests that apply while each regular init container runs."""
+def _parts_during_init(
+    containers: tuple[Container, ...], resource: str
+) -> Iterator[list[RequestPart]]:
+    """Yield for each regular init container its request, and those of the sidecars before it."""
     sidecars: list[RequestPart] = []
     for container in containers:
         if container.restartable:
@@ -180,17 +193,18 @@ class Fragmentation(Record):
 def fragmentations(attempt: Attempt, cluster: ClusterView) -> tuple[Fragmentation, ...]:
     """Return the pod's resources of which the nodes have enough free together, but none alone."""
     lack_of_room = (InsufficientResource, TooManyPods)
-    only_full = attempt.grouped.nodes_in(
-        group
-        for group in attempt.grouped.alike
-        if all(isinstance(cause, lack_of_room) for cause in group.example.causes)
-    )
+    groups = []
+    for group in attempt.grouped.alike:
+        if all(isinstance(cause, lack_of_room) for cause in group.example.causes):
+            groups.append(group)
+    full_nodes = attempt.grouped.nodes_in(groups)
     fragmented = []
     for resource, need in sorted(attempt.pod.spec_requests.items()):
-        free = list(map(cluster.index.free(resource).__getitem__, only_full))
+        free_by_node = cluster.index.free(resource)
+        free = [free_by_node[node] for node in full_nodes]
         largest = max(free, default=0)
         if largest < need <= sum(free):
-            name = only_full[free.index(largest)]
+            name = full_nodes[free.index(largest)]
             fragmented.append(Fragmentation(resource, need, sum(free), largest, name, len(free)))
     return tuple(fragmented)
 
@@ -244,39 +258,46 @@ def request_origin(pod: Pod, resource: str, snapshot: Snapshot) -> RequestOrigin
 
 def request_origins(pod: Pod, resource: str, snapshot: Snapshot) -> list[RequestOrigin]:
     """Return what raised the request of each container that requests more than in the template."""
-    written, exact = _template_containers(pod, snapshot)
+    template_containers, is_template_current = _template_containers(pod, snapshot)
     origins = []
-    updates = VpaUpdates.of(pod)
+    vpa_updates = VpaUpdates.of(pod)
     for container in _containers(pod.spec):
         after = _request(container, resource)
-        stated = written.get(container.name)
-        before = None if stated is None else _written_request(stated, resource)
+        in_template = template_containers.get(container.name)
+        before = None if in_template is None else _request_or_limit(in_template, resource)
         if after <= (before or 0):
             continue
-        found = partial(RequestOrigin, container=container.name, before=before, after=after)
-        if stated is None and written and (exact or container.name in INJECTOR_OF):
-            origins.append(found(Source.INJECTED_CONTAINER, container.name))
-        elif updates.has_set(pod, container.name, resource):
-            origins.append(found(Source.VPA, updates.autoscaler))
-        elif not before and _is_defaulted(pod, container, resource, snapshot, exact=exact):
-            names = [item.name for item in _limit_ranges(pod, resource, snapshot)]
-            origins.append(found(Source.LIMIT_RANGE, names[0] if len(names) == 1 else ""))
-        elif exact:
-            adjusted = AUTOPILOT_ADJUSTMENT in pod.metadata.annotations
-            origins.append(found(Source.AUTOPILOT if adjusted else Source.ADMISSION, ""))
+        origin = partial(RequestOrigin, container=container.name, before=before, after=after)
+        # If the template may have changed since the pod was made, a difference proves nothing. It
+        # then takes other evidence, such as a well-known sidecar's name or an annotation.
+        is_added = in_template is None and template_containers
+        if is_added and (is_template_current or container.name in INJECTOR_OF):
+            origins.append(origin(Source.INJECTED_CONTAINER, container.name))
+        elif vpa_updates.has_set(pod, container.name, resource):
+            origins.append(origin(Source.VPA, vpa_updates.autoscaler))
+        elif not before and _is_defaulted(
+            pod, container, resource, snapshot, is_template_current=is_template_current
+        ):
+            names = [item.name for item in _limit_ranges_with_default(pod, resource, snapshot)]
+            origins.append(origin(Source.LIMIT_RANGE, names[0] if len(names) == 1 else ""))
+        elif is_template_current:
+            is_autopilot = AUTOPILOT_ADJUSTMENT in pod.metadata.annotations
+            origins.append(origin(Source.AUTOPILOT if is_autopilot else Source.ADMISSION, ""))
     return origins
 
 
 def limit_as_request(pod: Pod, resource: str, snapshot: Snapshot) -> str:
-    """Return a container whose template has a limit, which became its request; empty if none."""
-    written, _ = _template_containers(pod, snapshot)
-    for container in sorted(
-        _containers(pod.spec), key=lambda candidate: -_request(candidate, resource)
-    ):
-        stated = written.get(container.name)
-        if stated is None or resource in stated.resources.requests:
+    """Return the name of the largest container that got its request from its limit; else "".
+
+    The API server copies the limit if the template has no request.
+    """
+    template_containers, _ = _template_containers(pod, snapshot)
+    largest_first = sorted(_containers(pod.spec), key=lambda c: -_request(c, resource))
+    for container in largest_first:
+        in_template = template_containers.get(container.name)
+        if in_template is None or resource in in_template.resources.requests:
             continue
-        if 0 < _written_request(stated, resource) == _request(container, resource):
+        if 0 < _request_or_limit(in_template, resource) == _request(container, resource):
             return container.name
     return ""
 
@@ -284,7 +305,8 @@ def limit_as_request(pod: Pod, resource: str, snapshot: Snapshot) -> str:
 def earlier_request(view: PodView, resource: str, cluster: ClusterView) -> int | None:
     """Return what the pod would request with the amounts of its workload's previous revision.
 
-    Return None if there is no such revision, or if the pod lacks the amounts that have changed.
+    Return None if there is no such revision, if no request has changed, or if the pod does not have
+    the new amounts.
     """
     pod = view.pod
     snapshot = cluster.snapshot
@@ -294,18 +316,19 @@ def earlier_request(view: PodView, resource: str, cluster: ClusterView) -> int |
         return None
 
     def amounts(spec: PodSpec) -> dict[str, int]:
-        return {each.name: _written_request(each, resource) for each in containers_of(spec)}
+        return {c.name: _request_or_limit(c, resource) for c in containers_of(spec)}
 
     now = amounts(workload.template.spec)
-    actual = amounts(pod.spec)
+    in_pod = amounts(pod.spec)
     # A template that is not applied yet has no revision of its own.
     is_applied = amounts(revisions[0].template.spec) == now
     previous = previous_revision(workload, snapshot) if is_applied else revisions[0]
     before = amounts(previous.template.spec) if previous is not None else {}
     changed = {name: before.get(name, 0) for name in now if before.get(name, 0) != now[name]}
-    if not changed or not before or before.keys() - now.keys():
+    removed_containers = before.keys() - now.keys()  # their requests cannot be restored below
+    if not changed or not before or removed_containers:
         return None
-    if any(actual.get(name) != now[name] for name in changed):
+    if any(in_pod.get(name) != now[name] for name in changed):
         return None
 
     def restored(container: Container) -> Container:
@@ -314,20 +337,20 @@ def earlier_request(view: PodView, resource: str, cluster: ClusterView) -> int |
         request = format_exact(resource, changed[container.name])
         return replace(container, resources=ResourceRequirements(requests={resource: request}))
 
-    earlier = pod.with_spec(
+    earlier_pod = pod.with_spec(
         containers=tuple(map(restored, pod.spec.containers)),
         init_containers=tuple(map(restored, pod.spec.init_containers)),
     )
-    return PodView.of(earlier, view.accounting).spec_requests.get(resource, 0)
+    return PodView.of(earlier_pod, view.accounting).spec_requests.get(resource, 0)
 
 
 def _template_containers(pod: Pod, snapshot: Snapshot) -> tuple[dict[str, Container], bool]:
-    """Return the containers in the pod template of the pod's controller, and a flag.
+    """Return the containers in the template of the pod's controller by name, and if it is current.
 
-    The flag is true if the pod is known to come from this version of the template. The template of
-    a StatefulSet or DaemonSet may have changed since the pod was created.
+    It is current if the pod is known to come from this version of the template. The template of a
+    StatefulSet or DaemonSet may have changed since the pod was created.
     """
-    if additions := additions_of(pod):
+    if additions := additions_of(pod):  # a simulated pod records what admission has added to it
         return {c.name: c for c in _containers(without_additions(pod, additions).spec)}, True
     owner = next(iter(controller_chain(pod, snapshot)), None)
     if owner is None:
@@ -349,36 +372,43 @@ def _request(container: Container, resource: str) -> int:
     return scheduler_amount(resource, container.resources.requests.get(resource, 0))
 
 
-def _written_request(container: Container, resource: str) -> int:
+def _request_or_limit(container: Container, resource: str) -> int:
+    """Return the request of a template's container, or its limit if it has no request."""
     resources = container.resources
     return scheduler_amount(
         resource, resources.requests.get(resource, resources.limits.get(resource, 0))
     )
 
 
-def _limit_ranges(pod: Pod, resource: str, snapshot: Snapshot) -> list[LimitRange]:
+def _limit_ranges_with_default(pod: Pod, resource: str, snapshot: Snapshot) -> list[LimitRange]:
     """Return the LimitRanges that give the pod's namespace a default for the resource."""
-    return [
-        item
-        for _, item in sorted(snapshot.all(LimitRange).items())
-        if item.namespace == pod.namespace
-        and any(resource in {**each.default, **each.default_request} for each in item.spec.limits)
-    ]
+    limit_ranges = []
+    for _, limit_range in sorted(snapshot.all(LimitRange).items()):
+        if limit_range.namespace != pod.namespace:
+            continue
+        items = limit_range.spec.limits
+        if any(resource in item.default or resource in item.default_request for item in items):
+            limit_ranges.append(limit_range)
+    return limit_ranges
 
 
 def _is_defaulted(
-    pod: Pod, container: Container, resource: str, snapshot: Snapshot, *, exact: bool
+    pod: Pod, container: Container, resource: str, snapshot: Snapshot, *, is_template_current: bool
 ) -> bool:
     """Return whether a LimitRange gave the container its request.
 
     LimitRanger's annotation on the pod shows this, but saved snapshots lack it. So if the pod was
-    made from the current template (`format_exact`), a request that equals the default counts too.
+    made from the current template, a request that equals the default counts too.
     """
     if has_limit_range_default(pod, container.name, resource):
         return True
-    return exact and any(
-        scheduler_amount(resource, {**each.default, **each.default_request}.get(resource, 0))
-        == _request(container, resource)
-        for item in _limit_ranges(pod, resource, snapshot)
-        for each in item.spec.limits
-    )
+    if not is_template_current:
+        return False
+    for limit_range in _limit_ranges_with_default(pod, resource, snapshot):
+        for item in limit_range.spec.limits:
+            # The default limit is also the default request, unless the item has both.
+            defaults = {**item.default, **item.default_request}
+            default = scheduler_amount(resource, defaults.get(resource, 0))
+            if default == _request(container, resource):
+                return True
+    return False

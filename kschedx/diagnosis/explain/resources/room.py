@@ -1,4 +1,9 @@
-"""The usage of a node's resources, and the part that DaemonSet and static pods always take."""
+"""Breaks down who has requested a node's resources, from the view of a pod that wants to go there.
+
+For each resource that the pod needs, a `NodeRoom` has the node's allocatable amount and the shares
+of DaemonSets, of the pod's own workload, and of nominated pods. All amounts are requests, as the
+scheduler counts them, and not measured usage.
+"""
 
 from __future__ import annotations
 
@@ -57,51 +62,55 @@ class NodeRoom(Record):
 
 def node_usage(pod: PodView, node: NodeView, cluster: ClusterView) -> tuple[NodeRoom, ...]:
     """Return the node's usage of each resource that the pod requests, and of its pod slots."""
-    residents = []
+    daemons = []
     siblings = []
     for other in node.pods:
         if is_one_per_node(other.pod):
-            residents.append(other)
+            daemons.append(other)
         elif other.namespace == pod.namespace and _same_workload(pod.pod, other.pod, cluster):
             siblings.append(other)
-    waiting = reserving_pods(node.name, pod, cluster)
+    nominated = reserving_pods(node.name, pod, cluster)
 
-    def total(pods: list[PodView], resource: str) -> int:
-        return sum(each.requests.get(resource, 0) for each in pods)
-
-    used = node.requested
-    has = node.allocatable
-    return (
-        *(
-            NodeRoom(
-                resource,
-                need,
-                used.get(resource, 0),
-                has.get(resource, 0),
-                total(residents, resource),
-                total(siblings, resource),
-                sum(other.spec_requests.get(resource, 0) for other in waiting),
-            )
-            for resource, need in pod.spec_requests.items()
-            if need > 0
-        ),
-        NodeRoom(
-            PODS, 1, len(node.pods), has.get(PODS, 0), len(residents), len(siblings), len(waiting)
-        ),
+    rooms = []
+    for resource, need in pod.spec_requests.items():
+        if need <= 0:
+            continue
+        room = NodeRoom(
+            resource,
+            need,
+            used=node.requested.get(resource, 0),
+            allocatable=node.allocatable.get(resource, 0),
+            daemon_sets=sum(other.requests.get(resource, 0) for other in daemons),
+            workload=sum(other.requests.get(resource, 0) for other in siblings),
+            reserved=sum(other.spec_requests.get(resource, 0) for other in nominated),
+        )
+        rooms.append(room)
+    pod_slots = NodeRoom(
+        PODS,
+        need=1,
+        used=len(node.pods),
+        allocatable=node.allocatable.get(PODS, 0),
+        daemon_sets=len(daemons),
+        workload=len(siblings),
+        reserved=len(nominated),
     )
+    return (*rooms, pod_slots)
 
 
 def reserving_pods(node: str, pod: PodView, cluster: ClusterView) -> list[PodView]:
-    """Return the other pods that are nominated to the node with at least the pod's priority."""
+    """Return the other pods that are nominated to the node with at least the pod's priority.
+
+    The scheduler keeps their room free when it checks whether `pod` fits.
+    """
     nominated = cluster.nominated.get(node, ())
     return [other for other in nominated if other.key != pod.key and other.priority >= pod.priority]
 
 
 def _same_workload(pod: Pod, other: Pod, cluster: ClusterView) -> bool:
     workload = template_owner_or_controller(pod, cluster.snapshot)
-    return workload is not None and workload == template_owner_or_controller(
-        other, cluster.snapshot
-    )
+    if workload is None:
+        return False
+    return workload == template_owner_or_controller(other, cluster.snapshot)
 
 
 def daemon_requests(node: NodeView, resource: str) -> int:
@@ -114,12 +123,14 @@ def is_resized(pod: Pod) -> bool:
 
     During such a resize, the scheduler counts the larger of the old and the new requests.
     """
+    # Older releases report a resize in `status.resize`, and newer ones in these conditions.
     if pod.status.resize or any(map(pod.condition, ("PodResizePending", "PodResizeInProgress"))):
         return True
-    wanted = {each.name: each.resources.requests for each in pod.spec.containers}
-    return any(
-        status.allocated_resources.get(name, amount) != amount
-        for status in pod.status.container_statuses
-        if status.allocated_resources
-        for name, amount in wanted.get(status.name, {}).items()
-    )
+    requests = {container.name: container.resources.requests for container in pod.spec.containers}
+    for status in pod.status.container_statuses:
+        if not status.allocated_resources:
+            continue
+        for resource, amount in requests.get(status.name, {}).items():
+            if status.allocated_resources.get(resource, amount) != amount:
+                return True
+    return False

@@ -1,4 +1,12 @@
-"""The Needs, Free and Used by rows of a pod for which nodes lack room."""
+"""Writes the labelled lines ("rows") of an answer about a pod for which the nodes lack room.
+
+    Needs    2500m cpu per pod
+    Free     at most 900m cpu on any of 5 nodes (by requests, not by use)
+    Used by  3100m of 4000m on n1: Deployment api (2000m), DaemonSet logs (1100m)
+
+`evidence` is what kschedx knows about the pod. Its `shortage` says which resources are short on
+which nodes, and its `unit` formats all amounts of a resource alike. Start with `room_rows`.
+"""
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
@@ -30,6 +38,7 @@ from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.units import Unit
 
 KUBELET_RESOURCES: Final = (CPU, MEMORY, EPHEMERAL_STORAGE)
+"""The resources that every kubelet reports itself, without a device plugin."""
 _MAX_NAMED: Final = 3
 """The number of containers or workloads that a row lists with their amounts."""
 _FEW_NODES: Final = 3
@@ -43,19 +52,25 @@ def room_rows(evidence: Evidence, where: str = "") -> Iterator[Row]:
 
     `where` replaces the words for several nodes in the Free row, such as "in zone-a".
     """
-    if (shortage := evidence.shortage) is not None:
-        if shortage.is_mixed and not shortage.too_small:
-            yield from needs_rows(shortage.resources, evidence)
-            yield from _closest_rows(shortage, evidence)
-        else:
-            yield from needs_rows(shortage.short_everywhere or shortage.resources, evidence)
-            yield from free_rows(shortage, evidence, where)
-        has_users = shortage.resource != PODS and not shortage.too_small
-        yield from use_rows(evidence, used_by_rows(shortage, evidence) if has_users else ())
+    shortage = evidence.shortage
+    if shortage is None:
+        return
+    if shortage.is_mixed and not shortage.too_small:
+        # The nodes lack different resources, so one node is described instead of the maxima.
+        yield from needs_rows(shortage.resources, evidence)
+        yield from _closest_node_rows(shortage, evidence)
+    else:
+        yield from needs_rows(shortage.short_everywhere or shortage.resources, evidence)
+        yield from free_rows(shortage, evidence, where)
+    users_matter = shortage.resource != PODS and not shortage.too_small
+    yield from use_rows(evidence, used_by_rows(shortage, evidence) if users_matter else ())
 
 
 def use_rows(evidence: Evidence, used_by: Iterable[Row] = ()) -> Iterable[Row]:
-    """Return the In use rows, if nodes lack room and there is a metrics API, then `used_by`."""
+    """Return the "In use" rows on measured usage, followed by the rows in `used_by`.
+
+    There are no "In use" rows unless nodes lack a resource and the cluster has a metrics API.
+    """
     snapshot = evidence.snapshot
     if not (snapshot.all(PodMetrics) or PodMetrics.kind_name in snapshot.unread):
         return used_by
@@ -68,18 +83,25 @@ def use_rows(evidence: Evidence, used_by: Iterable[Row] = ()) -> Iterable[Row]:
 
 
 def needs_rows(resources: Sequence[str], evidence: Evidence) -> Iterator[Row]:
-    """Yield the pod's requests, and what set them. Those without parts or a history share a row."""
+    """Yield the pod's requests for these resources, and what has set them.
+
+    The resources share one row, unless a request has several parts or has grown since the previous
+    revision.
+    """
     pod = evidence.pod
     snapshot = evidence.snapshot
     resources = [name for name in resources if name != PODS]
-    if any(_parts(name, evidence) or _history(name, evidence) for name in resources):
+    if any(
+        _describe_parts(name, evidence) or _describe_increase(name, evidence) for name in resources
+    ):
         yield from (needs_row(name, evidence) for name in resources)
     elif resources:
         amounts = join_all([requested(name, evidence) for name in resources])
-        yield Row(Label.NEEDS, f"{amounts}{_per_pod(evidence)}")
+        yield Row(Label.NEEDS, f"{amounts}{_per_pod_suffix(evidence)}")
     for name in resources:
-        raised = request_origins(pod, name, snapshot)
-        raised = [origin for origin in raised if origin.source is not Source.INJECTED_CONTAINER]
+        origins = request_origins(pod, name, snapshot)
+        # Injected containers are already named among the parts of the request.
+        raised = [origin for origin in origins if origin.source is not Source.INJECTED_CONTAINER]
         if raised and not resource_request(evidence.attempt.pod, name).init_container:
             yield origin_row(max(raised, key=lambda origin: origin.added), evidence.unit(name))
         if name in KUBELET_RESOURCES and (container := limit_as_request(pod, name, snapshot)):
@@ -89,8 +111,11 @@ def needs_rows(resources: Sequence[str], evidence: Evidence) -> Iterator[Row]:
 
 def needs_row(resource: str, evidence: Evidence) -> Row:
     """Return the pod's request for one resource, with its parts and its earlier value."""
-    amount = f"{requested(resource, evidence)}{_per_pod(evidence)}"
-    return Row(Label.NEEDS, f"{amount}{_parts(resource, evidence)}{_history(resource, evidence)}")
+    amount = f"{requested(resource, evidence)}{_per_pod_suffix(evidence)}"
+    return Row(
+        Label.NEEDS,
+        f"{amount}{_describe_parts(resource, evidence)}{_describe_increase(resource, evidence)}",
+    )
 
 
 def requested(resource: str, evidence: Evidence) -> str:
@@ -112,7 +137,8 @@ def origin_row(origin: RequestOrigin, unit: Unit) -> Row:
     return Row(Label.NEEDS, text)
 
 
-def _per_pod(evidence: Evidence) -> str:
+def _per_pod_suffix(evidence: Evidence) -> str:
+    """Return " per pod" if the pod's workload has several replicas, and otherwise ""."""
     owner = evidence.template_owner
     has_replicas = (
         owner is not None and owner.desired_pods > 1 and not is_one_per_node(evidence.pod)
@@ -120,7 +146,7 @@ def _per_pod(evidence: Evidence) -> str:
     return " per pod" if has_replicas else ""
 
 
-def _history(resource: str, evidence: Evidence) -> str:
+def _describe_increase(resource: str, evidence: Evidence) -> str:
     """Return words such as ", up from 40Gi in the previous revision", if the request has grown."""
     before = earlier_request(evidence.attempt.pod, resource, evidence.cluster)
     now = evidence.attempt.pod.spec_requests.get(resource, 0)
@@ -131,7 +157,7 @@ def _history(resource: str, evidence: Evidence) -> str:
     return f", up from {earlier} in the previous revision"
 
 
-def _parts(resource: str, evidence: Evidence) -> str:
+def _describe_parts(resource: str, evidence: Evidence) -> str:
     """Return words such as " (750m for the app, 100m for sidecar proxy)"; empty for one part."""
     request = resource_request(evidence.attempt.pod, resource)
     unit = evidence.unit(resource)
@@ -142,14 +168,17 @@ def _parts(resource: str, evidence: Evidence) -> str:
     parts = sorted(request.parts, key=lambda part: -part.amount)
     named = [(_part_name(part, request, injected, evidence), part.amount) for part in parts]
     if len(named) == 1:
-        return f" (for {named[0][0]})"
-    shares = _with_rest(named, "other container")
-    return f" ({', '.join(f'{unit.part(n)} for {name}' for name, n in shares)})"
+        [(only_name, _)] = named
+        return f" (for {only_name})"
+    shares = _sum_up_rest(named, "other container")
+    listed = ", ".join(f"{unit.part(amount)} for {name}" for name, amount in shares)
+    return f" ({listed})"
 
 
 def _part_name(
     part: RequestPart, request: ResourceRequest, injected: Sequence[str], evidence: Evidence
 ) -> str:
+    """Return the words for one part of a request. `injected` names the injected containers."""
     if part.kind is PartKind.POD_LEVEL:
         containers = evidence.unit(request.resource).number(request.containers)
         instead = f", instead of its containers' {containers}" if request.containers else ""
@@ -158,21 +187,22 @@ def _part_name(
         return f"the overhead of RuntimeClass {part.name}" if part.name else "the pod's overhead"
     if part.name in injected:
         return f"the injected {part.name}"
-    own = [each.name for each in evidence.pod.spec.containers if each.name not in injected]
-    if own == [part.name]:
+    app_containers = [c.name for c in evidence.pod.spec.containers if c.name not in injected]
+    if app_containers == [part.name]:
         return "the app"
     return part.name if part.kind is PartKind.CONTAINER else part.container
 
 
-def _with_rest(amounts: Sequence[tuple[str, int]], noun: str) -> list[tuple[str, int]]:
-    """Shorten a long list of names and amounts. Its last entry then sums up the rest."""
+def _sum_up_rest(amounts: Sequence[tuple[str, int]], noun: str) -> list[tuple[str, int]]:
+    """Shorten a long list of (name, amount). The last entry then sums up the rest as "3 NOUNs"."""
     if len(amounts) <= _MAX_NAMED:
         return list(amounts)
     rest = amounts[_MAX_NAMED - 1 :]
-    return [*amounts[: _MAX_NAMED - 1], (format_count(len(rest), noun), sum(n for _, n in rest))]
+    summary = format_count(len(rest), noun), sum(amount for _, amount in rest)
+    return [*amounts[: _MAX_NAMED - 1], summary]
 
 
-def _closest_rows(shortage: Shortage, evidence: Evidence) -> Iterator[Row]:
+def _closest_node_rows(shortage: Shortage, evidence: Evidence) -> Iterator[Row]:
     """Yield all that is short on the closest node, and whether the nodes have enough in total."""
     lacks = shortage.lacks(shortage.closest)
     amounts = []
@@ -183,7 +213,7 @@ def _closest_rows(shortage: Shortage, evidence: Evidence) -> Iterator[Row]:
             amounts.append(f"{'' if amounts else 'only '}{evidence.unit(name).amount(free)}")
         else:
             amounts.append(f"no {evidence.unit(name).noun}")
-    text = f"{join_all(amounts)} on the closest node, {shortage.closest}{_basis(lacks)}"
+    text = f"{join_all(amounts)} on the closest node, {shortage.closest}{_by_requests_note(lacks)}"
     yield Row(Label.FREE, text, is_replayed=True)
     if shortage.is_scattered:
         text = f"the {len(shortage.nodes)} nodes have enough in total, but no single one has"
@@ -191,18 +221,21 @@ def _closest_rows(shortage: Shortage, evidence: Evidence) -> Iterator[Row]:
         yield Row(Label.FREE, text, is_detail=bool(shortage.short_everywhere), is_replayed=True)
 
 
-def _basis(resources: Iterable[str]) -> str:
-    # Monitoring shows the use of these, which is usually far lower.
+def _by_requests_note(resources: Iterable[str]) -> str:
+    """Return a reminder that "free" is about requests, for the resources that users monitor.
+
+    Their dashboards show the usage of cpu and memory, which is usually far lower.
+    """
     return " (by requests, not by use)" if {CPU, MEMORY}.intersection(resources) else ""
 
 
 def free_rows(shortage: Shortage, evidence: Evidence, where: str = "") -> Iterator[Row]:
     """Yield the most room on one node, or the size of the largest one if none is large enough."""
-    in_use = []
-    too_large = []
+    in_use = []  # short on every node, but only because other pods have it
+    too_large = []  # more than any node could ever give
     for resource in shortage.short_everywhere or shortage.resources:
         nodes = list(shortage.short[resource])
-        place = _place(nodes, evidence, where if shortage.short_everywhere else "")
+        place = _describe_place(nodes, evidence, where if shortage.short_everywhere else "")
         if resource == PODS:
             yield _slots_row(shortage, place)
         elif shortage.exceeds_all(resource):
@@ -213,18 +246,17 @@ def free_rows(shortage: Shortage, evidence: Evidence, where: str = "") -> Iterat
             yield _free_row(shortage, [resource], evidence, place)
     yield from _size_rows(shortage, too_large, evidence)
     devices = [evidence.unit(name).noun for name in in_use if is_extended(name)]
-    if (
-        devices
-        and in_use[1:]
-        and any(g.stage is FunnelStage.HARDWARE for g in evidence.funnel.groups)
-    ):
+    some_nodes_lack_devices = any(g.stage is FunnelStage.HARDWARE for g in evidence.funnel.groups)
+    if devices and len(in_use) > 1 and some_nodes_lack_devices:
         # A node that has lost its devices may have more of the other resources.
         where = where or f"on any of {len(shortage.nodes)} nodes with {devices[0]}"
     if in_use:
-        yield _free_row(shortage, in_use, evidence, _place(shortage.nodes, evidence, where))
+        yield _free_row(
+            shortage, in_use, evidence, _describe_place(shortage.nodes, evidence, where)
+        )
 
 
-def _place(nodes: Sequence[str], evidence: Evidence, where: str) -> str:
+def _describe_place(nodes: Sequence[str], evidence: Evidence, where: str) -> str:
     """Return words such as "on n1", "on any node of pool general" or "on any of 3 nodes"."""
     if len(nodes) == 1:
         return f"on {nodes[0]}"
@@ -241,30 +273,40 @@ def _place(nodes: Sequence[str], evidence: Evidence, where: str) -> str:
 
 
 def _free_row(shortage: Shortage, resources: Sequence[str], evidence: Evidence, place: str) -> Row:
-    free = {name: shortage.most_free(name) for name in resources}
-    amounts = [f"no {evidence.unit(name).noun}" for name, n in free.items() if not n]
-    at_most = "at most " if len(shortage.short[resources[0]]) > 1 else ""
-    if some := join_all([evidence.unit(name).amount(n) for name, n in free.items() if n]):
-        amounts.append(f"{at_most}{some}")
-    text = f"{', '.join(amounts)} {place}{_basis(resources)}"
+    """Return a row such as "no GPUs, at most 500m cpu on any of 3 nodes"."""
+    most_free = {name: shortage.most_free(name) for name in resources}
+    phrases = [f"no {evidence.unit(name).noun}" for name, free in most_free.items() if not free]
+    amounts = [evidence.unit(name).amount(free) for name, free in most_free.items() if free]
+    if amounts:
+        at_most = "at most " if len(shortage.short[resources[0]]) > 1 else ""
+        phrases.append(f"{at_most}{join_all(amounts)}")
+    text = f"{', '.join(phrases)} {place}{_by_requests_note(resources)}"
     if shortage.resource in (CPU, MEMORY) and shortage.is_scattered:
-        sums = ((evidence.unit(name), shortage.total_free(name)) for name in resources)
-        totals = [unit.number(n) if unit.suffix else unit.amount(n) for unit, n in sums]
+        totals = []
+        for name in resources:
+            unit = evidence.unit(name)
+            total = shortage.total_free(name)
+            # A suffix such as "m" or "Gi" already shows which resource is meant.
+            totals.append(unit.number(total) if unit.suffix else unit.amount(total))
         text += f", {join_all(totals)} in total"
     return Row(Label.FREE, text, is_replayed=True)
 
 
 def _slots_row(shortage: Shortage, place: str) -> Row:
+    """Return the row for nodes that run their maximum number of pods."""
     sizes = shortage.sizes(PODS)
     limit = format_count(max(sizes), "pod")
     if len(sizes) > 1:
         limit = f"{min(sizes)} to {limit}"
-    each = inflect(len(shortage.short[PODS]), "", " each")
-    return Row(Label.FREE, f"no pod slot {place} (maximum {limit}{each})", is_replayed=True)
+    per_node = inflect(len(shortage.short[PODS]), "", " each")
+    return Row(Label.FREE, f"no pod slot {place} (maximum {limit}{per_node})", is_replayed=True)
 
 
 def _size_rows(shortage: Shortage, resources: Sequence[str], evidence: Evidence) -> Iterator[Row]:
-    """Yield what the largest node has, and the part of its DaemonSets if that decides."""
+    """Yield the size of the largest node, for `resources` of which the pod needs too much.
+
+    If the pod would fit that node but for its DaemonSets, also yield what those take.
+    """
     where = f"on the largest node{evidence.node_scope_text}"
     if len(shortage.nodes) == 1:
         where = f"on {shortage.closest}"
@@ -281,63 +323,78 @@ def _size_rows(shortage: Shortage, resources: Sequence[str], evidence: Evidence)
 
 
 def _daemons_row(pods: Sequence[PodView], resource: str, taken: int, evidence: Evidence) -> Row:
-    """Return what a node's own pods take of it, and name the one that takes most of that."""
+    """Return the row on what a node's DaemonSet and static pods request, `taken` in total.
+
+    If one of several pods takes more than half of that, the row names it.
+    """
     unit = evidence.unit(resource)
     largest = max(pods, key=lambda pod: pod.requests[resource])
     name = evidence.workload_of(largest.pod)
-    most = largest.requests[resource]
-    who = inflect(len(pods), name, "DaemonSets and static pods")
-    text = f"{who} ({unit.amount(taken, needed=True)} on that node)"
-    if pods[1:] and 2 * most > taken:
-        text += f", mostly {name} ({unit.number(most)})"
+    largest_request = largest.requests[resource]
+    holders = inflect(len(pods), name, "DaemonSets and static pods")
+    text = f"{holders} ({unit.amount(taken, needed=True)} on that node)"
+    if len(pods) > 1 and 2 * largest_request > taken:
+        text += f", mostly {name} ({unit.number(largest_request)})"
     return Row(Label.USED_BY, text)
 
 
 def used_by_rows(shortage: Shortage, evidence: Evidence) -> Iterator[Row]:
-    """Yield the workloads that hold the scarcest resource, with a bar if several share a node.
+    """Yield the row on which workloads hold the scarcest resource on the closest node.
 
-    Only devices are summed over nodes. Other sums could not be squared with the Free row.
+    Devices such as GPUs are summed over all nodes that lack them. For other resources, such a sum
+    could not be compared with the Free row, which is about one node.
     """
     resource = shortage.resource
-    unit = evidence.unit(shortage.resource)
+    unit = evidence.unit(resource)
     nodes = list(shortage.short[resource]) if is_extended(resource) else [shortage.closest]
-    if not (held := _holders(nodes, resource, evidence)):
+    amount_by_holder = _requests_by_holder(nodes, resource, evidence)
+    if not amount_by_holder:
         return
-    shares = _with_rest(sorted(held.items(), key=lambda item: (-item[1], item[0])), "other")
-    needs_noun = shortage.resources[1:] or unit.is_gpu or (resource == CPU and not unit.suffix)
-    show = unit.amount if needs_noun else unit.number
+    ranked = sorted(amount_by_holder.items(), key=lambda item: (-item[1], item[0]))
+    shares = _sum_up_rest(ranked, "other")
+    is_bare_number = unit.is_gpu or (resource == CPU and not unit.suffix)
+    show = unit.amount if len(shortage.resources) > 1 or is_bare_number else unit.number
     text = ", ".join(f"{name} ({show(amount)})" for name, amount in shares)
-    if nodes[1:]:
+    if len(nodes) > 1:
         yield Row(Label.USED_BY, f"on {len(nodes)} nodes: {text}")
         return
-    size = evidence.cluster.nodes[nodes[0]].allocatable.get(resource, 0)
-    scale = f"{unit.number(held.total())} of {show(size)} on {nodes[0]}"
-    row = Row(Label.USED_BY, f"{shares[0][0]} ({scale})")
-    if shares[1:]:
-        row = Row(Label.USED_BY, f"{scale}: {text}", usage=Usage(held.total(), size))
-    yield row if _users_decide(held, shortage, evidence) else row.as_detail()
+
+    node = nodes[0]
+    used = amount_by_holder.total()
+    size = evidence.cluster.nodes[node].allocatable.get(resource, 0)
+    fullness = f"{unit.number(used)} of {show(size)} on {node}"
+    if len(shares) > 1:
+        row = Row(Label.USED_BY, f"{fullness}: {text}", usage=Usage(used, size))  # drawn as a bar
+    else:
+        [(only_holder, _)] = shares
+        row = Row(Label.USED_BY, f"{only_holder} ({fullness})")
+    yield (
+        row if _are_holders_worth_showing(amount_by_holder, shortage, evidence) else row.as_detail()
+    )
 
 
-def _users_decide(held: Counter[str], shortage: Shortage, evidence: Evidence) -> bool:
-    """Return whether the users of one node explain why the pod fits none."""
+def _are_holders_worth_showing(
+    amount_by_holder: Counter[str], shortage: Shortage, evidence: Evidence
+) -> bool:
+    """Return whether the holders on one node explain enough to be shown without --details."""
     if len(shortage.nodes) == 1 or is_extended(shortage.resource):
         return True
     if len(shortage.nodes) > _FEW_NODES or evidence.gets_new_node or refusal_clause(evidence):
         return False
-    return max(held.values()) * _LARGE_SHARE >= held.total()
+    return max(amount_by_holder.values()) * _LARGE_SHARE >= amount_by_holder.total()
 
 
-def _holders(nodes: Sequence[str], resource: str, evidence: Evidence) -> Counter[str]:
+def _requests_by_holder(nodes: Sequence[str], resource: str, evidence: Evidence) -> Counter[str]:
     """Return how much of a resource each workload requests or has reserved on the nodes."""
-    held = Counter[str]()
+    amounts = Counter[str]()
     for node in nodes:
         for pod in evidence.cluster.nodes[node].pods:
             if amount := pod.requests.get(resource, 0):
-                held[_holder_name(pod, evidence)] += amount
+                amounts[_holder_name(pod, evidence)] += amount
         for pod in reserving_pods(node, evidence.attempt.pod, evidence.cluster):
             if amount := pod.spec_requests.get(resource, 0):
-                held[f"a reservation for {evidence.workload_of(pod.pod)}"] += amount
-    return held
+                amounts[f"a reservation for {evidence.workload_of(pod.pod)}"] += amount
+    return amounts
 
 
 def _holder_name(pod: PodView, evidence: Evidence) -> str:
