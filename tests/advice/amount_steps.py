@@ -11,7 +11,7 @@ from kschedx.advice.edits.placement import LowerMinDomains
 from kschedx.advice.edits.priority import RaisePriority
 from kschedx.advice.edits.workloads import RaiseQuota, ScaleDown, SetStrategy
 from kschedx.advice.remedies.drains.edits import CountBudgetInPods
-from kschedx.advice.remedies.queues.kueue import QueueingChange
+from kschedx.advice.remedies.queues.kueue_changes import QueueingChange
 from kschedx.advice.remedies.recreate_pods import LowerPartition
 from kschedx.advice.remedies.relax_limit_range import RaiseDefaultLimit, RaiseMaximum
 from kschedx.advice.remedies.shrink_claim_template import ShrinkClaimTemplate

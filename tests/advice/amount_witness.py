@@ -9,7 +9,8 @@ from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.fix import Fix
 from kschedx.advice.problems.admission import AdmissionProblem
 from kschedx.advice.remedies.drains.edits import CountBudgetInPods
-from kschedx.advice.remedies.queues.kueue import AdmissionSolver, QueueingChange
+from kschedx.advice.remedies.queues.kueue import AdmissionSolver
+from kschedx.advice.remedies.queues.kueue_changes import QueueingChange
 from kschedx.advice.remedies.queues.pod_groups import GroupSolver
 from kschedx.advice.remedies.refusal_search import RefusalSolver
 from kschedx.advice.trials.goal import Goal

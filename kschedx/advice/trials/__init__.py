@@ -1,5 +1,6 @@
-"""How edits are tested, and what the remedies and the rules know about a problem.
+"""Tests possible fixes in simulations, and holds what is known about the problem to be fixed.
 
-Begin with `incident.py`. `outcomes.py` simulates edits in the cluster as it is, and `goal.py`
-simulates them together with the user's change.
+A trial is a set of edits, such as "lower the cpu request", that is simulated to see if it works.
+Begin with `incident.py`, which describes a problem to the code that proposes edits. `outcomes.py`
+simulates edits in the cluster as it is, and `goal.py` together with the user's planned change.
 """

@@ -1,10 +1,12 @@
-"""The amounts of a fix: enough to reach the goal, and not one step more.
+"""Finds the amounts in a fix that are enough to solve the problem, and not one step more.
 
-The edits propose amounts from one replay or a sum. Simulations then correct them.
+An edit, such as "add 8 nodes" or "lower the request to 500m", begins with a rough amount. The
+functions here correct it by a binary search over the edit's milder versions. The caller's
+`is_enough` tests each version, usually in a simulation.
 """
 
 from bisect import bisect_left
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 
 from kschedx.advice.edits.edit import Edits
 from kschedx.advice.edits.resources import LowerRequest, lower_requests
@@ -13,36 +15,56 @@ from kschedx.base.work import stop_if_out_of_work
 
 
 def fitted(edits: Edits, is_enough: Callable[[Edits], bool], pods: int) -> Edits:
-    """Return the mildest edits that are enough, with amounts for up to `pods` more; or none."""
-    stronger = tuple(edit.for_more(pods) for edit in edits)
-    return least(next(filter(is_enough, dict.fromkeys((edits, stronger))), ()), is_enough)
+    """Return the mildest version of the edits that is enough; () if none is.
+
+    If the edits are not enough as they are, they are first scaled up for `pods` more pods.
+    """
+    stronger_edits = tuple(edit.for_more(pods) for edit in edits)
+    # Edits without an amount stay as they are, and are not tested twice.
+    for start in dict.fromkeys((edits, stronger_edits)):
+        if is_enough(start):
+            return least(start, is_enough)
+    return ()
 
 
 def least(edits: Edits, is_enough: Callable[[Edits], bool]) -> Edits:
-    """Return the mildest version of edits that are enough. One step less of any is not."""
-    for place in reversed(range(len(edits))):
+    """Return the mildest version of `edits` that is still enough. They must be enough as given.
+
+    Each edit in turn, from the last to the first, gets a milder amount or is dropped.
+    """
+    for index in reversed(range(len(edits))):
         stop_if_out_of_work()
-        before = edits[:place]
-        after = edits[place + 1 :]
-        choices = [(*before, *after)] if edits[1:] else []
-        choices += ((*before, edit, *after) for edit in edits[place].milder())
-        # Most amounts are right already, which one simulation shows.
+        before = edits[:index]
+        after = edits[index + 1 :]
+        # The choices go from the mildest, which lacks this edit, to one step below its amount.
+        choices = [(*before, *after)] if len(edits) > 1 else []
+        choices += ((*before, edit, *after) for edit in edits[index].milder())
+        # Most amounts are right already, which one test of the last choice shows.
         if choices and is_enough(choices[-1]):
-            edits = choices[bisect_left(choices[:-1], x=True, key=is_enough)]
+            edits = _first_that_passes(choices, is_enough)
     return edits
 
 
 def lasting(edits: Edits, lasts: Callable[[Edits], bool]) -> Edits:
     """Return the mildest deeper cut of a request with which the next rollout completes too.
 
-    Return `edits` if they are no such cut, or if only a cut of another kind would last.
+    `lasts` tests that. The result is `edits` if they are not one cut of a request, or if no deeper
+    cut lasts. A deeper cut must keep half of the request, and must remain the same kind of fix.
     """
     cut = edits[0]
     if len(edits) > 1 or not isinstance(cut, LowerRequest) or cut.takes_nothing_away:
         return edits
-    amounts = (after for after in lower_requests(cut.resource, cut.before) if after < cut.after)
-    deeper = (replace(cut, after=after) for after in amounts if 2 * after >= cut.before)
-    choices: list[Edits] = [(each,) for each in deeper if each.remedy is cut.remedy]
+    choices: list[Edits] = []
+    for amount in lower_requests(cut.resource, cut.before):
+        if amount < cut.after and 2 * amount >= cut.before:
+            deeper_cut = replace(cut, after=amount)
+            if deeper_cut.remedy is cut.remedy:
+                choices.append((deeper_cut,))
     if not (choices and lasts(choices[-1])):
         return edits
-    return choices[bisect_left(choices[:-1], x=True, key=lasts)]
+    return _first_that_passes(choices, lasts)
+
+
+def _first_that_passes(choices: Sequence[Edits], passes: Callable[[Edits], bool]) -> Edits:
+    """Return the first choice that passes, by binary search. The last one is known to pass."""
+    return choices[bisect_left(choices[:-1], x=True, key=passes)]

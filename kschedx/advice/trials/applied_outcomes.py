@@ -1,4 +1,9 @@
-"""The outcomes of fixes for the new pods of manifests."""
+"""Simulates fixes for pods that would be stuck once the user's manifests are applied.
+
+Fixes are tested in the cluster as the manifests would leave it. But a fix of a pod template goes
+into the manifest before that is applied, so the faulty pods never exist. For such a fix, the
+simulation starts with the workload as it was before the manifests.
+"""
 
 from kschedx.advice.edits.edit import Edits, PodEdit
 from kschedx.advice.trials.outcomes import Outcomes
@@ -11,35 +16,42 @@ from kschedx.replay.simulate.experiment import Experiment
 
 
 class AppliedOutcomes(Outcomes):
-    """Simulates fixes in the cluster with the manifests applied.
-
-    A template is corrected before it is applied, so its pods never exist with the fault.
-    """
+    """Simulates edits in the cluster as it is after the manifests have been applied."""
 
     def __init__(self, applied: SimulatedApply) -> None:
-        plane = applied.control_plane
-        super().__init__(plane, plane.initial_state(applied.after).cluster)
-        self._first = applied.world.initial
+        control_plane = applied.control_plane
+        super().__init__(control_plane, control_plane.initial_state(applied.after).cluster)
+        self._before_manifests = applied.world.initial
 
     def _experiment(self, edits: Edits, pod: Pod) -> Experiment:
+        """Set up the simulation. If a template is edited, its workload starts as it was before."""
         experiment = super()._experiment(edits, pod)
-        if experiment.item is None or not any(isinstance(edit, PodEdit) for edit in edits):
+        edits_template = any(isinstance(edit, PodEdit) for edit in edits)
+        if experiment.item is None or not edits_template:
             return experiment
-        before = self.control_plane.initial_state(
-            self._not_applied(experiment, experiment.before.snapshot)
-        )
+        # An experiment has two states of the cluster: `before` the edits, and `snapshot` with them.
+        without_edits = self._restore_workload(experiment, experiment.before.snapshot)
         return replace(
-            experiment, before=before, snapshot=self._not_applied(experiment, experiment.snapshot)
+            experiment,
+            before=self.control_plane.initial_state(without_edits),
+            snapshot=self._restore_workload(experiment, experiment.snapshot),
         )
 
-    def _not_applied(self, experiment: Experiment, snapshot: Snapshot) -> Snapshot:
-        """Return a snapshot in which the workload, its revisions and its pods are as at first."""
+    def _restore_workload(self, experiment: Experiment, snapshot: Snapshot) -> Snapshot:
+        """Return the snapshot with the experiment's workload as it was before the manifests.
+
+        That includes its ReplicaSets and pods. Objects that did not exist then are removed.
+        """
         store = experiment.before.store
         pods = (live.pod for live in store.pods_of_workload(experiment.owner))
-        family = (store.workloads[owner] for owner in store.with_replica_sets(experiment.owner))
+        workloads = (store.workloads[owner] for owner in store.with_replica_sets(experiment.owner))
+        # BY_NAME has the kinds that a snapshot can hold.
+        stored_workloads = (workload for workload in workloads if workload.kind_name in BY_NAME)
         objects = {kind: dict(items) for kind, items in snapshot.objects.items()}
-        for item in (*pods, *(each for each in family if each.kind_name in BY_NAME)):
-            objects[type(item)].pop(key := key_of(item), None)
-            if (first := self._first.snapshot.get(type(item), key)) is not None:
-                objects[type(item)][key] = first
+        for item in (*pods, *stored_workloads):
+            key = key_of(item)
+            objects[type(item)].pop(key, None)
+            original = self._before_manifests.snapshot.get(type(item), key)
+            if original is not None:
+                objects[type(item)][key] = original
         return replace(snapshot, objects=objects)

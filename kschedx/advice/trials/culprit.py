@@ -1,4 +1,10 @@
-"""What a candidate does to the culprit of a problem."""
+"""Tells how a possible fix (a candidate) relates to the recent changes that caused the problem.
+
+Those changes are the culprit, and each is a `Suspect`, such as "Deployment batch was scaled from 2
+to 20 replicas". The rules and the order of fixes ask here whether a candidate takes such a change
+back, and whether it only moves the shortage to another workload. For example, scaling `batch` back
+to 2 does not count as harm to `batch`.
+"""
 
 from collections.abc import Iterable, Sequence
 from typing import Final
@@ -31,45 +37,52 @@ from kschedx.model.ecosystem.taints import DRAINING_MANAGERS
 from kschedx.replay.simulate.effect import Effect
 
 DROPS_NODE_RULE: Final = (DropNodeSelector, DropNodeAffinity, WidenNodeAffinity)
+"""The edits that loosen a pod's nodeSelector or node affinity."""
 KEEPS_PLACE: Final = Row(Label.RESULT, "pods of lower priority cannot take its place again")
 
 
 def keeps_place(candidate: Candidate, problem: ProblemFacts) -> bool:
-    """Return whether it lets the pod outrank those that have taken its place."""
+    """Return whether the fix raises the pod's priority above that of the pods in its place."""
     edit = candidate.edits[0]
-    takers = pods_in_its_place(problem)
-    if not (takers and candidate.complete and isinstance(edit, RaisePriority)):
+    other_pods = pods_in_its_place(problem)
+    if not (other_pods and candidate.complete and isinstance(edit, RaisePriority)):
         return False
-    return all(pod.priority < edit.priority for pod in takers)
+    return all(pod.priority < edit.priority for pod in other_pods)
 
 
 def _causes_of(problem: ProblemFacts) -> Sequence[Suspect]:
+    """Return the changes that are to blame for the problem; empty if none is known."""
     return problem.culprit.causes if problem.culprit else ()
 
 
 def taken_back(candidate: Candidate, problem: ProblemFacts) -> list[Suspect]:
-    """Return the culprit's changes that it takes back, or contains."""
+    """Return those of the culprit's changes that the fix takes back, or keeps in check."""
     edits = candidate.all_edits
-    return [each for each in _causes_of(problem) if any(_undoes(each, e, problem) for e in edits)]
+    undone = []
+    for suspect in _causes_of(problem):
+        if any(_is_undone_by(suspect, edit, problem) for edit in edits):
+            undone.append(suspect)
+    return undone
 
 
 def takes_back(candidate: Candidate, problem: ProblemFacts) -> bool:
-    """Return whether it takes back any change of the culprit."""
+    """Return whether the fix takes back any change of the culprit."""
     return bool(taken_back(candidate, problem))
 
 
 def drops_new_rule(edit: Edit, problem: ProblemFacts) -> bool:
-    """Return whether it loosens a selector or an affinity that the workload's own change added."""
+    """Return whether the edit loosens a selector or affinity that the workload's change added."""
     if not isinstance(edit, DROPS_NODE_RULE) or problem.earlier is None:
         return False
     if isinstance(edit, DropNodeSelector):
         return problem.earlier.spec.node_selector.get(edit.key) != edit.value
-    before = Pod(spec=problem.earlier.spec)
-    return RequiredNodeAffinity.of(edit.apply_to_pod(before)) == RequiredNodeAffinity.of(before)
+    # The rule is new if the edit has no effect on the template from before the change.
+    old_pod = Pod(spec=problem.earlier.spec)
+    return RequiredNodeAffinity.of(edit.apply_to_pod(old_pod)) == RequiredNodeAffinity.of(old_pod)
 
 
 def removes_safeguard(candidate: Candidate, problem: ProblemFacts) -> bool:
-    """Return whether it takes back a change that protects the cluster."""
+    """Return whether the fix takes back a change that protects the cluster, such as a new taint."""
     changes = problem.culprit.changes if problem.culprit else ()
     return any(_removes_safeguard(changes, edit) for edit in candidate.all_edits)
 
@@ -80,15 +93,18 @@ def pods_in_its_place(problem: ProblemFacts) -> Sequence[Pod]:
     return displacement.pods if displacement else ()
 
 
-def _of_neighbours(problem: ProblemFacts) -> list[Suspect]:
+def _changes_of_other_workloads(problem: ProblemFacts) -> list[Suspect]:
+    """Return the culprit's changes that have added or changed pods of other workloads."""
     return [
-        each for each in _causes_of(problem) if each.pods and not (each.is_own or each.is_of_nodes)
+        suspect
+        for suspect in _causes_of(problem)
+        if suspect.pods and not (suspect.is_own or suspect.is_of_nodes)
     ]
 
 
 def blamed_pods(problem: ProblemFacts) -> Sequence[Pod]:
     """Return the pods of the other workloads that are to blame."""
-    return [pod for each in _of_neighbours(problem) for pod in each.pods]
+    return [pod for suspect in _changes_of_other_workloads(problem) for pod in suspect.pods]
 
 
 def blamed_workloads(problem: ProblemFacts) -> set[ObjectName]:
@@ -103,9 +119,10 @@ def _workloads_of(pods: Iterable[Pod], problem: ProblemFacts) -> set[ObjectName]
 
 
 def left_short(effects: Iterable[Effect], problem: ProblemFacts) -> list[Effect]:
-    """Return the effects on the workloads to which evictions would only move the problem.
+    """Return the effects that show that a fix only moves the shortage to another workload.
 
-    The culprit may end with fewer pods, but it keeps its last long-running one.
+    An effect is what happens to one workload's Ready pods. A workload that is to blame may end with
+    fewer pods. It counts only if it ends with none, and is not one that runs to completion.
     """
     blamed = blamed_workloads(problem)
 
@@ -118,53 +135,75 @@ def left_short(effects: Iterable[Effect], problem: ProblemFacts) -> list[Effect]
 
 
 def passes_shortage_on(candidate: Candidate, problem: ProblemFacts) -> bool:
-    """Return whether it costs other workloads their pods, or the culprit its last one."""
+    """Return whether the fix costs other workloads pods, or leaves the culprit without any."""
     has_other_losses = candidate.losses(blamed_workloads(problem)).short > 0
     return has_other_losses or bool(left_short(candidate.effects, problem))
 
 
 def losses_of(candidate: Candidate, problem: ProblemFacts) -> Losses:
-    """Return its losses. A culprit that only gives back its gain has none."""
-    giving = [e for e in _of_neighbours(problem) if _only_gives_back(candidate, e, problem)]
-    if any(each not in giving for each in taken_back(candidate, problem) if each.pods):
+    """Count the workloads that the fix harms, without culprits that only give back their gain.
+
+    If the fix takes more than that from any culprit whose change it undoes, all culprits count.
+    """
+    giving_back = [
+        suspect
+        for suspect in _changes_of_other_workloads(problem)
+        if _only_gives_back(candidate, suspect, problem)
+    ]
+    if any(
+        suspect.pods and suspect not in giving_back for suspect in taken_back(candidate, problem)
+    ):
         return candidate.losses()
-    return candidate.losses(_workloads_of((pod for each in giving for pod in each.pods), problem))
+    pods = (pod for suspect in giving_back for pod in suspect.pods)
+    return candidate.losses(_workloads_of(pods, problem))
 
 
 def _only_gives_back(candidate: Candidate, suspect: Suspect, problem: ProblemFacts) -> bool:
-    """Return whether the culprit keeps what it had, and is not more important than the pod."""
-    first = suspect.pods[0]
+    """Return whether the suspect's workload keeps the pods that it had before its change.
+
+    Return False in any case if it outranks the waiting pod, is a DaemonSet, or has no controller.
+    """
+    culprit_pod = suspect.pods[0]
     if problem.pod is None:
         return False
-    owner = first.metadata.controller  # without one, nothing would bring it back
-    if owner is None or first.priority > problem.pod.priority or is_one_per_node(first):
+    owner = culprit_pod.metadata.controller
+    if owner is None:  # Nothing would bring the pod back.
         return False
-    least = 0 if workload_kind(owner).runs_to_completion else suspect.replicas or 1
+    if culprit_pod.priority > problem.pod.priority or is_one_per_node(culprit_pod):
+        return False
+    # A Job may give up all its pods. Others keep their earlier replicas, and at least one.
+    min_pods = 0 if workload_kind(owner).runs_to_completion else suspect.replicas or 1
     workloads = _workloads_of(suspect.pods, problem)
-    effects = (each for each in candidate.effects if each.workload in workloads)
-    scaled = (
-        e.replicas
-        for e in candidate.edits
-        if isinstance(e, ScaleBack) and _undoes(suspect, e, problem)
+    effects = (effect for effect in candidate.effects if effect.workload in workloads)
+    if any(effect.after.min < min(min_pods, effect.before) for effect in effects):
+        return False
+    return all(
+        edit.replicas >= min_pods
+        for edit in candidate.edits
+        if isinstance(edit, ScaleBack) and _is_undone_by(suspect, edit, problem)
     )
-    keeps_enough = all(each.after.min >= min(least, each.before) for each in effects)
-    return keeps_enough and all(count >= least for count in scaled)
 
 
 def outbids(edit: RaisePriority, others: Iterable[Pod]) -> bool:
-    """Return whether the edit invents a class, only to outrank the class of these pods."""
+    """Return whether the edit creates a PriorityClass just above the class of one of `others`."""
     return not edit.priority_class and any(
         pod.spec.priority_class_name and pod.priority > 0 and pod.priority + 1 == edit.priority
         for pod in others
     )
 
 
-def _undoes(suspect: Suspect, edit: Edit, problem: ProblemFacts) -> bool:
+def _is_undone_by(suspect: Suspect, edit: Edit, problem: ProblemFacts) -> bool:
+    """Return whether the edit takes back the suspect's change, or keeps its pods in check."""
     change = suspect.change
     if suspect.is_own:
-        is_of_template = type(edit) is UndoRollout or isinstance(edit, RestoreValue | LowerRequest)
-        is_of_template = is_of_template or edit.puts_back or drops_new_rule(edit, problem)
-        return is_of_template if suspect.revision else isinstance(edit, ReduceReplicas)
+        restores_template = (
+            type(edit) is UndoRollout
+            or isinstance(edit, RestoreValue | LowerRequest)
+            or edit.puts_back
+            or drops_new_rule(edit, problem)
+        )
+        # A change of the pod's own workload is either a new revision or a scale-up.
+        return restores_template if suspect.revision else isinstance(edit, ReduceReplicas)
     match edit:
         case ScaleBack() | UndoOtherRollout() | HoldPods() if len(_causes_of(problem)) == 1:
             return True
@@ -178,18 +217,18 @@ def _undoes(suspect: Suspect, edit: Edit, problem: ProblemFacts) -> bool:
             return change.code is ChangeCode.RELABELLED and edit.node in change.nodes
         case RaiseQuota():
             return change.object == ObjectName(ResourceQuota.kind_name, *edit.quota.split("/", 1))
-        case ManualStep():
-            return bool(edit.deleted_pods) and {*edit.deleted_pods} <= {p.key for p in suspect.pods}
+        case ManualStep() if edit.deleted_pods:
+            return {pod.key for pod in suspect.pods}.issuperset(edit.deleted_pods)
     return False
 
 
 def _removes_safeguard(changes: Sequence[RecentChange], edit: Edit) -> bool:
     """Return whether an edit undoes a new taint, Pod Security, or the cordon of a controller."""
     for change in changes:
-        on_its_node = isinstance(edit, NodeEdit) and edit.node in change.nodes
-        if isinstance(edit, RemoveTaint) and on_its_node and change.code is ChangeCode.TAINTED:
+        is_same_node = isinstance(edit, NodeEdit) and edit.node in change.nodes
+        if isinstance(edit, RemoveTaint) and is_same_node and change.code is ChangeCode.TAINTED:
             return True
-        if isinstance(edit, Uncordon) and on_its_node and change.manager in DRAINING_MANAGERS:
+        if isinstance(edit, Uncordon) and is_same_node and change.manager in DRAINING_MANAGERS:
             return True
         if isinstance(edit, LowerSecurityLevel) and change.object.kind == Namespace.kind_name:
             return True

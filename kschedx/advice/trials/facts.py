@@ -1,4 +1,9 @@
-"""ProblemFacts: what the rules and the order know about a problem, whichever command has met it."""
+"""The facts about a problem by which possible fixes (candidates) are judged and ordered.
+
+The problem may be a pod that is Pending now, or a risk of a change that the user plans. Every
+command fills in the same `ProblemFacts`, so that one set of rules serves them all. For example, a
+rule reads `ends_by_waiting` to hold back fixes for a problem that goes away by itself.
+"""
 
 from __future__ import annotations
 
@@ -33,23 +38,25 @@ def is_in_rollout(item: Object | None, snapshot: Snapshot) -> bool:
 
 
 class ProblemFacts(Record, kw_only=True):
-    """The cause or the risk, the workload and the culprit. What a problem lacks is empty."""
+    """What is known about one problem. A fact that does not apply is None, False or empty."""
 
     cluster: ClusterView | None = None
     pod: Pod | None = None
     """The pod that needs a node, or that is refused. It may be yet to be created."""
     evidence: Evidence | None = None
-    """The replay of that pod, in the cluster or in the simulation of a change."""
+    """What the scheduler does with `pod`, in the cluster now or in the simulation of a change."""
     workload: Workload | None = None
-    """Its workload, as the user's change leaves it."""
+    """The pod's workload, as the user's change leaves it."""
     before_change: PodTemplate | None = None
-    """Its template in the cluster, if the user's change writes another."""
+    """The workload's template in the cluster, if the user's change writes another."""
     is_new_workload: bool = False
+    """Whether the user's change creates the workload."""
     culprit: Culprit | None = None
+    """The recent changes that are to blame for the problem."""
     investigation: Investigation | None = None
     """The diagnosis of a pod that waits in the cluster now."""
     has_outdated_template: bool = False
-    """Whether that pod was made from an earlier template, and does not get a later one."""
+    """Whether the waiting pod was made from an earlier template, and does not get a later one."""
     ends_by_waiting: bool = False
     """Whether all pods get nodes if nobody acts, without an eviction."""
     waits_for_old_pods: bool = False
@@ -57,13 +64,13 @@ class ProblemFacts(Record, kw_only=True):
     exceeds_quota: bool = False
     """Whether a quota refuses the pod, although other pods of its workload run."""
     can_be_repeated: bool = False
-    """Whether a rollout or a drain has led to it, so that the next one tests a fix."""
+    """Whether a rollout or a drain has led to the problem, so that the next one can test a fix."""
     is_refusal: bool = False
     """Whether the API server refuses the user's change."""
     is_cluster_assumed: bool = False
     """Whether the problem is with nodes and pods that `check --no-cluster` has made up."""
     asked_priority: RaisePriority | None = None
-    """The priority that `preempt` has found, or was asked about."""
+    """The priority that `kschedx preempt` has found, or was asked about."""
     others: Sequence[Candidate] = ()
     """All simulated candidates that no rule has dropped so far."""
 
@@ -75,7 +82,12 @@ class ProblemFacts(Record, kw_only=True):
 
     @property
     def earlier(self) -> PodTemplate | None:
-        """The template before the workload's own change, if that is foreseen or is to blame."""
+        """The pod template from before the workload's own change; None if there is no such change.
+
+        That change is either a past rollout that is to blame, or the change that the user plans.
+        """
         suspects = self.culprit.suspects if self.culprit else ()
-        revisions = (each.revision for each in suspects if each.is_own and each.revision)
-        return next(map(template_of_revision, revisions), self.before_change)
+        for suspect in suspects:
+            if suspect.is_own and suspect.revision:
+                return template_of_revision(suspect.revision)
+        return self.before_change

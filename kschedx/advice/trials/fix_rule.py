@@ -1,4 +1,9 @@
-"""FixRule: one reason for which a candidate loses, and the rules that the searches apply."""
+"""`FixRule`, a named reason for which a possible fix (a candidate) is not offered.
+
+Users see the rules when they ask why an obvious fix is missing. A rule either drops a candidate, or
+only moves it from the card, which is the short answer, to the output of --details. This module has
+the rules that the searches apply themselves. Most others are in `advice/rules.py`.
+"""
 
 from collections.abc import Callable
 from typing import Final
@@ -9,19 +14,22 @@ from kschedx.base.record import Record
 
 
 class FixRule(Record):
-    """One reason for which a candidate loses."""
+    """One reason for which a candidate is dropped, or is shown only by --details."""
 
     name: str
-    """Its name in JSON. Names never change."""
+    """The rule's name in JSON. Names never change."""
     reason: str
     """A sentence for users, which --details and docs/fixes.md print."""
     is_broken: Callable[[Candidate, ProblemFacts], bool] = lambda *_: False
+    """Returns whether a candidate breaks the rule. By default, other code has to decide that."""
     needs_simulation: bool = True
+    """Whether `is_broken` can be asked only after the candidate has been simulated."""
     keeps_detail: bool = False
-    """Whether the loser is still a fix for --details, and for a card that has nothing better."""
+    """Whether the candidate stays a fix for --details, and for a card that has nothing better."""
 
 
-# The searches and the cut find out whether these are broken.
+# These rules have no `is_broken`, apart from the last. The searches for fixes, and the code that
+# selects the fixes for the card, name the rule when they reject a candidate.
 DOES_NOT_HELP: Final = FixRule(
     "does-not-help", "No simulation has shown that it solves the problem."
 )

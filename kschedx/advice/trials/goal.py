@@ -1,22 +1,29 @@
-"""Goal: one risk of the user's change, which is simulated again with edits that may remove it."""
+"""Tests fixes for one risk of the user's planned change, by simulating that change again.
+
+The `Goal` is that the risk goes away, such as "the rollout of web gets stuck". A `Trial` is a set
+of edits that may achieve that, such as a lower request. `Goal.simulate` runs the change with those
+edits, and returns a `Tried`, which says whether the goal is reached and at what cost. Kubernetes
+leaves the order of many events open, so a trial has to work in more than one order.
+
+In a simulation, `world` is the cluster at the end, and `world.subjects` are the workloads that the
+change writes.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
-from functools import partial
-from itertools import takewhile
-from typing import TYPE_CHECKING, Any
+from collections.abc import Sequence
 
 from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.cloud_pools import kind_in
-from kschedx.advice.edits.drains import BeforeDrain, RestartElsewhere
-from kschedx.advice.edits.edit import Edits, apply_all, apply_to_workload
+from kschedx.advice.edits.drains import RestartElsewhere
+from kschedx.advice.edits.edit import Edits
 from kschedx.advice.edits.moves import held_pods, moved_pods
 from kschedx.advice.edits.resources import LowerAmount, LowerRequest
 from kschedx.advice.harm import forbidden_reason
 from kschedx.advice.remedy_kinds import RemedyKind
+from kschedx.advice.trials.edited_change import edit_change
 from kschedx.advice.trials.places import MAX_SHOWN
-from kschedx.advice.trials.risk_of_change import LIMIT_KINDS, RiskOfChange
+from kschedx.advice.trials.risk_of_change import RiskOfChange
 from kschedx.advice.trials.search import Trial
 from kschedx.base.record import Record, cached_property, field, replace
 from kschedx.base.words import join_few_names
@@ -46,8 +53,6 @@ from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.pod_creation import CreationRefusal
 from kschedx.model.cluster.quotas import QuotaRefusal
 from kschedx.model.cluster.references import ObjectName
-from kschedx.replay.simulate.change import Apply, Change, Cordon, Settle
-from kschedx.replay.simulate.conditions import Conditions
 from kschedx.replay.simulate.effect import worst_of_each
 from kschedx.replay.simulate.effect_reader import active_pods_of
 from kschedx.replay.simulate.end_state import read_outcome, with_moves
@@ -56,45 +61,43 @@ from kschedx.replay.simulate.initial_state import InitialState
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.orders import Choices
 from kschedx.replay.simulate.outcome import Outcome, Stop
-from kschedx.replay.simulate.scenario import PlainChange, Scenario, Simulated
+from kschedx.replay.simulate.scenario import Simulated
 from kschedx.replay.simulate.world import World
-
-if TYPE_CHECKING:
-    pass
 
 
 class Goal(RiskOfChange):
-    """The problem of removing one risk. Its lists are filled in by the search."""
+    """The task of removing one risk. The search for fixes records its progress in it."""
 
     result: ChangeResult | None = None
-    """The assessment of `run`, if it is at hand."""
+    """The risks that were found in `run`, if they are at hand; otherwise they are found again."""
     orders: Sequence[Choices] = ()
-    """The other orders of events that the assessment has tried."""
+    """The other orders of events in which the change without a fix was simulated."""
     alike: Sequence[Goal] = ()
-    """The goals of the other workloads with the same risk from the same cause. A fix is for all."""
+    """The goals of other workloads with the same risk and cause. A fix should help them all."""
     wants_all: bool = True
-    """Whether fixes are wanted that a card does not show."""
+    """Whether the user also wants the fixes that the short answer has no place for."""
     wanted: int = MAX_SHOWN
     """The number of fixes that are shown, and so must hold in all orders of events."""
     working: list[Candidate] = field(default_factory=list)
-    """The fixes so far."""
+    """The fixes that have worked so far."""
     failed: dict[tuple[str, ...], FailedEdits] = field(default_factory=dict)
-    """The last failed trial of a stuck rollout with each kind of edits."""
+    """How a stuck rollout ends with the last edits that did not help, by the codes of the edits."""
     impossible: dict[tuple[str, ...], FailedEdits] = field(default_factory=dict)
-    """The kinds of edits that cannot be made far enough, whatever a milder trial has shown."""
+    """The edits that cannot go far enough, by their codes. They take precedence over `failed`."""
     obstacles: dict[frozenset[FunnelStage], Evidence] = field(default_factory=dict)
-    """A pod for each kind of cause that the change meets, as nodes are added for it."""
+    """A Pending pod for each kind of cause that a rollout meets while nodes are added for it."""
     tried: dict[tuple[Edits, Owner, bool], Tried] = field(default_factory=dict)
+    """The cache of `simulate`, by the trial's edits, its workload and its `is_for_one`."""
 
     @classmethod
     def of_rollout(cls, stuck: StuckRollout) -> Goal:
-        """Return the goal that a rollout completes."""
+        """Return the goal that a stuck rollout completes."""
         risk = stuck_workload(stuck.worst.owner)
         return cls(risk, stuck.worst, AssessmentOptions(looks_ahead=False), rollout=stuck)
 
     @cached_property
     def investigation(self) -> Investigation | None:
-        """The diagnosis of the pod that the change leaves without a node; None without one."""
+        """The diagnosis of the pod that the change leaves without a node; None if there is none."""
         if self.rollout is not None:
             return self.rollout.pending
         change = self.without_edits
@@ -107,118 +110,85 @@ class Goal(RiskOfChange):
 
     @cached_property
     def without_edits(self) -> Tried:
+        """The change as the user has planned it, in the form of a trial without edits."""
         return Tried(self, Trial(()), self.run)
 
     def simulate(self, trial: Trial) -> Tried:
-        """Simulate the edited change in the order with the risk, and in the least favourable."""
+        """Simulate the change with the trial's edits. The result is cached.
+
+        It runs in the order of events that had the risk. If the edits work there, it also runs in
+        the least favourable order, and that run is returned if they fail in it.
+        """
         if not trial.edits:
             return self.without_edits
         key = trial.edits, trial.owner or self.owner, trial.is_for_one
         if key not in self.tried:
-            scenario, preparation = (
-                (trial.scenario, None) if trial.scenario else self._edited(trial)
-            )
-            choices = self.run.world.choices
-            tried = Tried(self, trial, scenario.simulate(choices.repeat()), preparation)
-            if not choices.least_favourable and tried.reaches_goal:
-                other = replace(tried, part=scenario.simulate())
-                tried = tried if other.reaches_goal else other
+            preparation: Simulated | None = None
+            if trial.scenario:
+                scenario = trial.scenario
+            else:
+                scenario, preparation = edit_change(self, trial, self.edits_of_others(trial))
+            risky_order = self.run.world.choices
+            tried = Tried(self, trial, scenario.simulate(risky_order.repeat()), preparation)
+            if not risky_order.least_favourable and tried.reaches_goal:
+                least_favourable = replace(tried, part=scenario.simulate())
+                if not least_favourable.reaches_goal:
+                    tried = least_favourable
             self.tried[key] = tried
         return self.tried[key]
 
     def edits_of_others(self, trial: Trial) -> dict[Owner, Edits]:
-        """Return what each workload with the same cause gets of a trial's edits, if anything."""
+        """Return the trial's edits, adapted to each workload of `alike` to which any applies."""
         if trial.is_for_one or trial.scenario or trial.owner not in (None, self.owner):
             return {}
-        by_owner = {}
+        edits_by_owner = {}
         for other in self.alike:
-            item = other.item()
-            if item is None:
+            workload = other.item()
+            if workload is None:
                 continue
-            alike = (edit.for_workload(item, other.stored()) for edit in trial.edits)
-            if edits := tuple(filter(None, alike)):
-                by_owner[other.owner] = edits
-        return by_owner
-
-    def _edited(self, trial: Trial) -> tuple[Scenario, Simulated | None]:
-        """Return the change with the edits, and the rollouts that they start before it."""
-        edits = trial.edits
-        owner = trial.owner or self.owner
-        scenario = self._with_later_edits(edits)
-        earlier = tuple(edit for edit in edits if not self.must_follow(edit))
-        snapshot = apply_all(earlier, self.pod(owner), self.cluster)[1].snapshot
-
-        rolled_out = [item for edit in edits for item in edit.other_workloads(snapshot)]
-        for edited_owner, own_edits in {owner: edits, **self.edits_of_others(trial)}.items():
-            amend: Callable[[Any], Any] = partial(apply_to_workload, own_edits)
-            item = self.item(edited_owner)
-            if edited_owner in self.run.world.subjects:
-                scenario = scenario.amended(edited_owner, amend)
-            elif item is None or amend(item) == item:
-                continue
-            elif cron_job := self.cron_job(edited_owner):
-                snapshot = snapshot.with_objects([cron_job.with_template(amend(item).template)])
-            else:
-                rolled_out.append(amend(item))
-        scenario = replace(scenario, snapshot=snapshot)
-        if not rolled_out:
-            return scenario, None
-
-        nodes = tuple(name for e in edits if isinstance(e, BeforeDrain) for name in e.nodes)
-        start = Cordon(nodes), Apply(tuple(rolled_out), deletes_old_pods=True), Settle()
-        subjects = frozenset(map(Owner.of, rolled_out))
-        change = Change(start, subjects, conditions=Conditions(self.run.world.timing))
-        preparation = PlainChange(scenario.control_plane, snapshot, change).simulate()
-        return replace(scenario, snapshot=preparation.result.snapshot), preparation
-
-    def _with_later_edits(self, edits: Edits) -> Scenario:
-        """Return the change, followed by those edits that its script would otherwise undo."""
-        script = as_script_run(self.run)
-        later = tuple(filter(self.must_follow, edits))
-        if not (script and later):
-            return self.run.scenario
-        end = self.run.world.cluster
-        edited = apply_all(later, self.pod(), end)[1].snapshot
-        items = [
-            edited.all(kind)[key]
-            for kind in LIMIT_KINDS
-            for key in end.snapshot.changed_keys(kind, edited)
-        ]
-        return script.scenario.followed_by(items)
+            adapted = (edit.for_workload(workload, other.stored()) for edit in trial.edits)
+            if edits := tuple(filter(None, adapted)):
+                edits_by_owner[other.owner] = edits
+        return edits_by_owner
 
     def is_as_good(self, trial: Trial, edits: Edits) -> bool:
-        """Return whether other edits reach the goal as far and as cheaply as the fix."""
-        first = self.simulate(trial)
-        other = self.simulate(replace(trial, edits=edits))
-        if not (first.reaches_goal and other.reaches_goal) or first is other:
-            return other.reaches_goal
-        if self.rollout is None or first.rollout is None or other.rollout is None:
-            return len(other.risks) <= len(first.risks)
-        outcome = other.outcome
-        cuts = {edit.resource for edit in trial.edits if isinstance(edit, LowerRequest)}
+        """Return whether `edits` reach the goal, at no higher cost than the trial's own edits.
+
+        If the trial's own edits fail, it is enough that `edits` reach the goal.
+        """
+        original = self.simulate(trial)
+        variant = self.simulate(replace(trial, edits=edits))
+        if not (original.reaches_goal and variant.reaches_goal) or original is variant:
+            return variant.reaches_goal
+        if self.rollout is None or original.rollout is None or variant.rollout is None:
+            return len(variant.risks) <= len(original.risks)
+        outcome = variant.outcome
+        cut_resources = {edit.resource for edit in trial.edits if isinstance(edit, LowerRequest)}
         if (
-            cuts
-            and (pending := self.rollout.pending)
-            and not cuts.isdisjoint(pending.evidence.oversized_resources)
+            cut_resources
+            and (investigation := self.rollout.pending)
+            and not cut_resources.isdisjoint(investigation.evidence.oversized_resources)
         ):
-            outcome = replace(outcome, added_nodes=())  # the app keeps what it can, on any node
+            # The request is too large for any node. The app should keep as much of it as it can,
+            # even if an autoscaler then has to add nodes.
+            outcome = replace(outcome, added_nodes=())
         return (
-            first.outcome.is_matched_by(outcome)
-            and first.rollout.run.outcome is other.rollout.run.outcome
+            original.outcome.is_matched_by(outcome)
+            and original.rollout.run.outcome is variant.rollout.run.outcome
         )
 
     def tested(self, trial: Trial) -> Candidate:
-        """Return the trial as a candidate, with its outcome and any reason not to make it."""
+        """Return the trial as a possible fix, with its outcome and any reason not to make it."""
         tried = self.simulate(trial)
         edits = trial.edits
         model = trial.model
-        left = tried.still_failing
+        still_failing = tried.still_failing
         fix = replace(
             Candidate(edits).with_outcome(tried.outcome),
             stated_kind=self.kind_of(trial),
             displaced_count=len(tried.unfinished),
-            still_at_risk=len(left),
-            may_fall_short=bool(left or (tried.rollout and tried.outcome.stop)),
+            still_at_risk=len(still_failing),
+            may_fall_short=bool(still_failing or (tried.rollout and tried.outcome.stop)),
         )
         if model is not None:
             fix = replace(
@@ -228,34 +198,38 @@ class Goal(RiskOfChange):
             fix = fix.beside_harm(self.run.effects)
         if tried.owner != self.owner and tried.owner in self.run.world.subjects:
             fix = replace(fix, other_workload=tried.owner)
-        return fix.with_harm(
-            forbidden_reason(() if model else edits, self.pod(trial.owner), self.cluster)
-        )
+        # The edits of a trial with a `model` are already known to be harmless.
+        unchecked_edits = () if model else edits
+        return fix.with_harm(forbidden_reason(unchecked_edits, self.pod(trial.owner), self.cluster))
 
     def kind_of(self, trial: Trial) -> RemedyKind:
+        """Return the kind of fix that the trial would be."""
+        # The kind of a cut depends on its amount, which the search may have changed since `model`.
         if trial.model is not None and not isinstance(trial.edits[0], LowerAmount):
             return trial.model.remedy_kind
         return kind_in(trial.edits, self.cluster)
 
 
 class Tried(Record, dict=True):
-    """The change with the edits of one fix, in one order of events."""
+    """The simulation of the user's change with one trial's edits, in one order of events."""
 
     goal: Goal
     trial: Trial
     part: Simulated
-    """The run of the fix's scenario, which may be one part of a script."""
+    """The simulation that was run. It may cover only one part of a script, such as one rollout."""
     preparation: Simulated | None = None
-    """The rollouts that the edits start before the change."""
+    """The rollouts that the edits start before the change; None if they start none."""
     same_run: Tried | None = None
-    """The same simulation, for the goal of another workload. It has the assessment already."""
+    """The same simulation as seen for another workload's goal, whose `result` is then reused."""
 
     @cached_property
     def run(self) -> Simulated:
+        """The simulation of the whole change."""
         return self.part.scenario.whole(self.part)
 
     @property
     def owner(self) -> Owner:
+        """The workload that the trial's edits change."""
         return self.trial.owner or self.goal.owner
 
     @cached_property
@@ -263,8 +237,8 @@ class Tried(Record, dict=True):
         """The run of the rollout that the goal is to complete; None for any other goal."""
         if self.goal.rollout is None or not self.trial.edits:
             return self.goal.rollout
-        found = rollouts_in(self.run).get(self.goal.owner)
-        return StuckRollout(found) if found else None
+        rollout = rollouts_in(self.run).get(self.goal.owner)
+        return StuckRollout(rollout) if rollout else None
 
     @cached_property
     def drain(self) -> SimulatedMaintenance | None:
@@ -272,6 +246,7 @@ class Tried(Record, dict=True):
 
     @cached_property
     def result(self) -> ChangeResult:
+        """The assessment of the edited change, with its risks in this order of events."""
         if self.same_run is not None:
             return self.same_run.result
         if self.goal.result is not None and not self.trial.edits:
@@ -280,7 +255,7 @@ class Tried(Record, dict=True):
 
     @cached_property
     def risks(self) -> Sequence[Risk]:
-        """The risks of the change and of the rollout before it."""
+        """The risks of the edited change, and of the rollouts in `preparation`."""
         risks = self.result.assessment.risks
         if self.preparation is None:
             return risks
@@ -288,32 +263,39 @@ class Tried(Record, dict=True):
 
     @property
     def defeats_change(self) -> bool:
-        """Whether the fix gets a command refused, which would remove any risk of it."""
+        """Whether the edits get a command of the user's script refused, which was accepted before.
+
+        The command's risk is then gone only because the command has no effect.
+        """
+        # A drain, or any change that is not a script, reaches its goal only if it is carried out.
         if self.goal.drain or not as_script_run(self.run):
-            return False  # these reach their goal only if they are carried out
-        refused = {risk.key for risk in self.risks if risk.code is RiskCode.REFUSED}
-        return not refused <= {risk.key for risk in self.goal.known}
+            return False
+        refusals = {risk.key for risk in self.risks if risk.code is RiskCode.REFUSED}
+        return not refusals.issubset(risk.key for risk in self.goal.known)
 
     @cached_property
     def completes(self) -> dict[Owner, bool]:
         """Whether each rollout of the change completes."""
-        return {owner: each.succeeds for owner, each in rollouts_in(self.run).items()}
+        return {owner: rollout.succeeds for owner, rollout in rollouts_in(self.run).items()}
 
     @cached_property
     def unfinished(self) -> list[Owner]:
         """The workloads whose rollouts get stuck, and did not without the edits."""
         stuck = {owner for owner, completes in self.completes.items() if not completes}
-        stuck -= {owner for owner, each in rollouts_in(self.goal.run).items() if not each.succeeds}
-        return sorted(stuck.union(self.drain.unfinished if self.drain else ()))
+        without_edits = rollouts_in(self.goal.run)
+        stuck -= {owner for owner, rollout in without_edits.items() if not rollout.succeeds}
+        if self.drain:
+            stuck.update(self.drain.unfinished)
+        return sorted(stuck)
 
     @property
     def world(self) -> World:
-        """The state in which the stuck part of the change ends, or else the whole."""
+        """The simulated cluster at the end of the goal's rollout, or else of the whole change."""
         return self.rollout.worst.world if self.rollout else self.run.world
 
     @cached_property
     def same_cause_results(self) -> list[Tried]:
-        """The same simulation for each workload with the same cause, with the edits that it got."""
+        """This simulation as seen for each goal in `goal.alike`, with that workload's edits."""
         own_edits = self.goal.edits_of_others(self.trial)
         return [
             Tried(
@@ -328,25 +310,28 @@ class Tried(Record, dict=True):
 
     @cached_property
     def still_failing(self) -> list[Tried]:
-        """Those of `same_cause_results` whose workloads keep the risk."""
+        """The items of `same_cause_results` whose workloads keep the risk."""
         return [other for other in self.same_cause_results if not other.reaches_own_goal]
 
     @property
     def first_failing(self) -> Tried:
-        """This simulation, as seen by the first workload that keeps the risk."""
+        """This simulation as seen for the first workload that keeps the risk, or else `self`."""
         if self.reaches_own_goal and self.still_failing and not self.trial.is_for_one:
             return self.still_failing[0]
         return self
 
     @property
     def refusals(self) -> Sequence[CreationRefusal]:
-        """What keeps the workload from creating a pod in the end."""
+        """Why the API server refuses a pod of the workload in the end; empty if it does not."""
         if self.rollout is not None:
             return self.rollout.run.refusals
         risk = self.goal.risk
         if risk.code is RiskCode.NO_ROLLOUT and origin_of(risk).refusal:
-            origins = (origin_of(each) for each in self.risks if each.key == risk.key)
-            return [each.refusal for each in origins if each.refusal]
+            # The refusal comes only in a later rollout, so it is read from the remaining risks.
+            origins = (
+                origin_of(remaining) for remaining in self.risks if remaining.key == risk.key
+            )
+            return [origin.refusal for origin in origins if origin.refusal]
         if next_pod := self.failing_next_pod:
             refusal = next_pod.any_refusal
         else:
@@ -357,13 +342,20 @@ class Tried(Record, dict=True):
     def quota_refusals(self) -> list[QuotaRefusal]:
         """The full quotas that stop any workload which the change writes, or puts at risk."""
         world = self.run.world
-        owners = (each for owner in world.subjects for each in world.store.with_replica_sets(owner))
+        owners = (
+            owner for subject in world.subjects for owner in world.store.with_replica_sets(subject)
+        )
         refusals = [*map(world.blocked.reasons.get, sorted(owners)), *self.first_failing.refusals]
-        return [each for each in refusals if isinstance(each, QuotaRefusal) and each.need]
+        return [
+            refusal for refusal in refusals if isinstance(refusal, QuotaRefusal) and refusal.need
+        ]
 
     @property
     def failing_next_pod(self) -> NextPod | None:
-        """The replacement of a pod or the next run of a CronJob that fails, if that is the risk."""
+        """The workload's next pod, if the goal's risk is that it fails, and it still does.
+
+        That is the replacement of a deleted pod, or the pod of a CronJob's next run.
+        """
         if self.goal.risk.code is not RiskCode.NO_RESTART:
             return None
         if self.owner.kind == CronJob.kind_name:
@@ -374,7 +366,10 @@ class Tried(Record, dict=True):
 
     @property
     def _world_after_deletions(self) -> World | None:
-        """The state in which a workload with OnDelete gets stuck, if that is the risk."""
+        """The cluster in which a workload with OnDelete is stuck once its old pods are deleted.
+
+        None if that is not the goal's risk, or if the workload no longer gets stuck.
+        """
         if self.goal.risk.code is not RiskCode.NO_RESTART:
             return None
         replacements = self.result.replacements
@@ -391,12 +386,17 @@ class Tried(Record, dict=True):
         ]
 
     def waiting_pod(self, owners: Sequence[Owner]) -> Evidence | None:
-        """Replay the pod of these workloads that needs a node next; None if none does."""
+        """Return the evidence on the pod that needs a node next; None if no pod does.
+
+        `owners` are the workloads whose pods come first, if the risk does not single out a pod.
+        """
         goal = self.goal
         world = self.run.world
-        if later := self._world_after_deletions:
-            waiting = (live for live in later.store.pods_of_workload(self.owner) if not live.node)
-            return next((evidence_of(later, live) for live in waiting), None)
+        if later_world := self._world_after_deletions:
+            own_pods = later_world.store.pods_of_workload(self.owner)
+            return next(
+                (evidence_of(later_world, live) for live in own_pods if not live.node), None
+            )
         if goal.risk.code is RiskCode.NO_RESTART:
             next_pod = self.failing_next_pod
             return next_pod.evidence() if next_pod and next_pod.gets_node is False else None
@@ -404,9 +404,11 @@ class Tried(Record, dict=True):
             live = self.rollout.worst.stuck_pod
             return evidence_of(self.rollout.worst.world, live) if live and not live.node else None
 
-        # A victim may fit nowhere else, or never come back. Room for the newcomer spares it too.
         pods = self.pending_pods([*owners, *sorted(world.subjects)])
-        pods = pods or list(preemptors_of(goal.owner, world))
+        if not pods:
+            # A preempted pod may fit nowhere else, or never come back. Room for the pod that
+            # preempts it spares it too.
+            pods = list(preemptors_of(goal.owner, world))
         return evidence_of(world, pods[0]) if pods else None
 
     @cached_property
@@ -416,7 +418,10 @@ class Tried(Record, dict=True):
 
     @cached_property
     def reaches_own_goal(self) -> bool:
-        """Whether the goal's risk is gone, and is neither unknown nor replaced by a worse one."""
+        """Whether the goal's risk is gone, and is neither unknown nor replaced by a worse one.
+
+        The other workloads with the same cause do not count here.
+        """
         goal = self.goal
         run = self.run
         risk = self.goal.risk
@@ -430,6 +435,7 @@ class Tried(Record, dict=True):
                 and self.drain.succeeds
                 and self.drain_run.outcome is DrainOutcome.COMPLETES
             )
+        # A simulated failure does not succeed if any workload goes down, but only one counts here.
         if not (is_prepared and (run.succeeds or isinstance(run, SimulatedFailure))):
             return False
         if why_undecided(run.world, goal.owner) or run.result.reader.effect(goal.owner).is_short:
@@ -437,32 +443,46 @@ class Tried(Record, dict=True):
         restarts = self.result.restarts if risk.code is RiskCode.NO_RESTART else None
         if restarts and restarts.is_unknown(goal.owner):
             return False
-        worse = (RiskCode.OUTAGE,) if risk.code is RiskCode.PREEMPTION else ()
+        codes: list[RiskCode] = [risk.code]
+        if risk.code is RiskCode.PREEMPTION:
+            codes.append(RiskCode.OUTAGE)  # An outage in place of the preemption would be worse.
         return not any(
-            e.workload == risk.workload and e.code in (risk.code, *worse) for e in self.risks
+            other.workload == risk.workload and other.code in codes for other in self.risks
         )
 
     @cached_property
     def holds_in_all_orders(self) -> bool:
-        """Whether the fix reaches the goal in the other orders, while work is left."""
-        is_enough = extra_work_limit()
-        orders = takewhile(lambda _: not is_enough(), self.goal.orders)
-        runs = (self.part.scenario.simulate(order.repeat()) for order in orders)
-        return all(replace(self, part=run).reaches_goal for run in runs)
+        """Whether the edits reach the goal in the other orders of events too.
+
+        Orders for which no work is left are skipped, and do not count against the edits.
+        """
+        is_out_of_work = extra_work_limit()
+        for order in self.goal.orders:
+            if is_out_of_work():
+                break
+            run = self.part.scenario.simulate(order.repeat())
+            if not replace(self, part=run).reaches_goal:
+                return False
+        return True
 
     @cached_property
     def next_rollout(self) -> Stop | None:
-        """What stops a later restart, if the edits let a stuck rollout complete."""
-        after = self.rollout
-        if after and self.trial.edits and after.run.outcome is RolloutOutcome.COMPLETES:
+        """What stops a later restart, once the edits have let a stuck rollout complete.
+
+        None if nothing does, or if no restart was simulated.
+        """
+        rollout = self.rollout
+        if rollout and self.trial.edits and rollout.run.outcome is RolloutOutcome.COMPLETES:
             with Allowance(SearchKind.ROLLOUT_OF_FIX):
-                # The restart goes on in the same world, so all facts of its end are cached first.
+                # The restart changes the same simulated cluster. So the cached properties that
+                # describe its present state are computed first.
                 _ = [(other.outcome, other.reaches_own_goal) for other in self.same_cause_results]
-                _ = self.outcome, self.risks, self.unfinished, self.reaches_goal, after.pending
-                return next_rollout(after.worst.result, after.worst.item)
+                _ = self.outcome, self.risks, self.unfinished, self.reaches_goal, rollout.pending
+                return next_rollout(rollout.worst.result, rollout.worst.item)
         return None
 
     def with_next_rollout(self, candidate: Candidate) -> Candidate:
+        """Return the candidate with `next_rollout` recorded in its outcome."""
         if candidate.outcome is None or self.next_rollout is None:
             return candidate
         outcome = replace(candidate.outcome, next_rollout=self.next_rollout)
@@ -470,6 +490,7 @@ class Tried(Record, dict=True):
 
     @cached_property
     def drain_run(self) -> DrainRun:
+        """The report on `drain`, which must not be None."""
         assert self.drain is not None
         return describe(self.drain)
 
@@ -478,19 +499,19 @@ class Tried(Record, dict=True):
         """How far the edited workload gets, as the rows of a fix and its JSON tell it."""
         before = self.goal.run.world.initial
         edits = self.trial.edits
-        failing = []
+        # The pods that are not Ready now, and whose replacements are assumed to become Ready.
+        failing_pods = []
         if self.rollout is not None:
             outcome = workload_outcome(self.rollout.worst, before)
             outcome = replace(outcome, replaces_pods=outcome.replaces_pods or not outcome.waiting)
-            failing = before.unready.of(self.owner)
+            failing_pods = before.unready.of(self.owner)
         elif self.drain is not None and self.goal.drain is not None:
-            end_state = (
-                self.drain_run.end_state
-                if edits
-                else replace(self.goal.drain.end_state, completes=False)
-            )
+            if edits:
+                end_state = self.drain_run.end_state
+            else:
+                end_state = replace(self.goal.drain.end_state, completes=False)
             outcome = outcome_of(self.drain, end_state, self.owner, before)
-            failing = _restarted_failing_pods(edits, before)
+            failing_pods = _restarted_failing_pods(edits, before)
         else:
             outcome = read_outcome(self.run.world, self.owner, before)
             is_written = self.preparation is not None or self.owner in self.run.world.subjects
@@ -501,8 +522,8 @@ class Tried(Record, dict=True):
                 effects=worst_of_each(effects),
                 stop=None if self.reaches_goal else outcome.stop,
             )
-        # The answer states the controller's assumptions once, for all fixes.
-        names = join_few_names([live.pod.name for live in failing])
+        # This replaces the simulation's assumptions, which the answer states once for all fixes.
+        names = join_few_names([live.pod.name for live in failing_pods])
         outcome = replace(
             outcome, assumptions=(f"the new pods become Ready, unlike {names}",) if names else ()
         )

@@ -1,7 +1,9 @@
-"""Incident: a workload whose pods do not run, in the cluster now or after the user's change.
+"""`Incident`: a workload whose pods do not run, in the cluster now or after the user's change.
 
-This is all that a remedy sees of a problem. It is the same for `why`, `try`, `check` and the
-simulations, which differ only in how they test the edits.
+A remedy is the code that proposes one kind of fix, such as a lower request. It gets an incident,
+and yields edits: single changes to the pod or the cluster. The incident is all that a remedy sees,
+so the same remedies serve `why`, `try`, `check` and the simulations. The subclasses for those
+commands differ only in how they test the edits.
 """
 
 from __future__ import annotations
@@ -29,17 +31,18 @@ if TYPE_CHECKING:
     from kschedx.diagnosis.explain.investigation import Investigation
 
 Proposal = Edits | Trial | Candidate
-"""What a remedy yields: edits to simulate, or a candidate that it has examined itself."""
+"""What a remedy yields: edits to simulate, or a candidate fix that it has tested itself."""
 
 
 class Incident(ABC):
     """One workload in trouble, with the fixes that have been found for it so far."""
 
     review: Review
+    """The rules that a fix must pass, and the record of the candidates that they have rejected."""
     fixes: list[Candidate]
     """The candidates that have worked so far, and the steps that cannot be simulated."""
     cluster: ClusterView
-    """The cluster in which the edits are made. For a change, that is the one before it."""
+    """The cluster in which the edits are made. For a planned change, it is the one before it."""
     pod: Pod
     """A pod of the workload. If the trouble is foreseen, it may not exist yet."""
     workload: Workload | None
@@ -50,13 +53,13 @@ class Incident(ABC):
     If the trouble is foreseen, its evidence has the cluster after the change.
     """
     outcomes: Outcomes | None
-    """What simulates edits in `cluster`, without the user's change; None if nothing can."""
+    """The simulator for edits in `cluster`, without the user's change; None if there is none."""
     is_foreseen: bool = False
     """Whether the trouble has not happened yet, so that nobody can look at the pod or wait."""
     is_tested_with_change: bool = False
     """Whether edits are tested by simulating the user's whole change with them."""
     wants_details: bool = True
-    """Whether the answer also has the fixes that get no place on the card."""
+    """Whether the user also wants the fixes that the short answer has no place for."""
     waiting_is_enough: bool = False
     """Whether all pods get nodes if nobody acts, without an eviction."""
 
@@ -70,7 +73,7 @@ class Incident(ABC):
 
     @property
     def cluster_with_all_pods(self) -> ClusterView:
-        """The cluster in which the pod waits, with all the pods that need a node as it does."""
+        """The cluster in which the pod waits. After a change, it has that change's new pods."""
         return self.evidence.cluster if self.evidence else self.cluster
 
     @property
@@ -95,7 +98,10 @@ class Incident(ABC):
 
     @abstractmethod
     def outcome(self, edits: Edits, wanted: Wanted = Wanted.ANY) -> Outcome | None:
-        """Simulate the edits, and return how far the workload gets; None if that is not known."""
+        """Simulate the edits, and return how far the workload gets; None if that is not known.
+
+        `wanted` says which outcomes are of use, so that the simulation can stop early for others.
+        """
 
     @abstractmethod
     def can_make(self, edit: Edit) -> bool:
@@ -113,11 +119,11 @@ class Incident(ABC):
         return candidate.with_outcome(self.outcome(candidate.edits))
 
     def has_fix(self, code: str) -> bool:
-        """Return whether a fix that solves the whole problem has an edit with this code."""
+        """Return whether a complete, harmless fix has an edit with this code, like "add-node"."""
         return any(fix.complete and not fix.harm and code in fix.codes for fix in self.fixes)
 
     def note_failure(self, code: str, message: str, reason: str) -> None:  # noqa: B027
-        """Record why an edit is impossible. Only the report of a rollout has a place for that."""
+        """Record why an edit is impossible. By default, do nothing: only a rollout reports that."""
 
     def withdraw(self, fix: Candidate) -> None:
         """Forget a fix, because a remedy is about to propose a better one of the same kind."""
@@ -125,12 +131,15 @@ class Incident(ABC):
 
 
 def add_to_fixes(candidate: Candidate, fixes: list[Candidate]) -> None:
-    """Add a candidate. If it has tested a step of the diagnosis, it takes that step's place."""
-    for place, known in enumerate(fixes):
-        step = known.manual_step
+    """Add a candidate to `fixes`, in place of a manual step that it carries out, if there is one.
+
+    A manual step is untested advice from the diagnosis. The candidate keeps that step's wording.
+    """
+    for index, fix in enumerate(fixes):
+        step = fix.manual_step
         if step is not None and not candidate.harm and candidate.edits[:1] == step.edits:
-            fixes[place] = replace(
-                candidate, advice=step, stated_kind=step.remedy, repairs_cause=known.repairs_cause
+            fixes[index] = replace(
+                candidate, advice=step, stated_kind=step.remedy, repairs_cause=fix.repairs_cause
             )
             return
     fixes.append(candidate)

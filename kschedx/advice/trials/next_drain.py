@@ -1,4 +1,9 @@
-"""Ends the temporary steps of a fix, and drains the nodes that the pods have moved to."""
+"""Tests whether the fix for a stuck drain lasts, or whether the next drain gets stuck again.
+
+A fix such as "add a replica during the drain" helps only once. After the fixed drain, this module
+uncordons the nodes, removes the extra replicas, and drains the nodes to which the pods have moved.
+The result is a `Repetition`, which the answer shows as a `Lasts` row if the problem returns.
+"""
 
 from collections.abc import Collection, Mapping, Sequence
 from typing import Final, cast
@@ -24,67 +29,81 @@ from kschedx.replay.simulate.scenario import Simulated
 from kschedx.replay.simulate.world import World
 
 _MAX_PODS: Final = 2000
+"""In a cluster with more pods, further drains would slow the answer down too much."""
 _MAX_DRAINS: Final = 3
 _OPTIONS: Final = DrainOptions(ignore_daemonsets=True, delete_emptydir_data=True, force=True)
 
 
 def repeat_drain(tried: Tried, owners: Collection[Owner]) -> Repetition | None:
-    """Return whether these workloads get through the next drain; None if that is not known."""
+    """Return whether the workloads in `owners` get through the next drain; None if it is unknown.
+
+    `tried` is the simulation of the first drain with the fix.
+    """
     edits = tried.trial.edits
-    first = tried.drain
-    is_of_plan = any(isinstance(edit, OneNodeAtATime | OrderNodes) for edit in edits)
-    if first is None or is_of_plan or not owners or len(first.world.store.pods) > _MAX_PODS:
+    first_drain = tried.drain
+    changes_node_order = any(isinstance(edit, OneNodeAtATime | OrderNodes) for edit in edits)
+    if first_drain is None or changes_node_order or not owners:
         return None
-    scaled = {edit.owner: edit.before for edit in edits if type(edit) is AddReplicaForDrain}
-    result = _back_to_normal(tried.part, first.maintenance.nodes, scaled)
-    world = result.world
+    if len(first_drain.world.store.pods) > _MAX_PODS:
+        return None
+    usual_replicas = {edit.owner: edit.before for edit in edits if type(edit) is AddReplicaForDrain}
+    result = _back_to_normal(tried.part, first_drain.maintenance.nodes, usual_replicas)
+    control_plane = first_drain.maintenance.control_plane
+    world = result.world  # Each further step changes this object in place.
     nodes = sorted({_next_node(owner, world) for owner in owners})
     for node in filter(None, nodes[:_MAX_DRAINS]):
-        plan = Maintenance(first.maintenance.control_plane, world.snapshot, (node,), _OPTIONS)
+        plan = Maintenance(control_plane, world.snapshot, (node,), _OPTIONS)
         result = result.continue_with(Drain(plan))
         drain = SimulatedMaintenance.of(plan, result, cast("DrainEnd", result.ends[-1]))
-        for each in drain.blocked:
-            owner = world.store.workload_of(each.pod)
-            is_known = not world.not_checked or never_leaves(drain, each)
-            if owner in owners and each.budgets and is_known:
+        for blocked in drain.blocked:
+            owner = world.store.workload_of(blocked.pod)
+            # If some pod's scheduling could not be checked, the block may depend on that.
+            is_known = not world.not_checked or never_leaves(drain, blocked)
+            if owner in owners and blocked.budgets and is_known:
                 return Repetition(
                     Occasion.DRAIN,
                     lasts=False,
-                    budgets=each.budgets,
+                    budgets=blocked.budgets,
                     is_of_several=len(owners) > 1,
-                    is_scaled_back=owner in scaled,
+                    is_scaled_back=owner in usual_replicas,
                     is_certain=not may_be_lifted(drain),
                 )
         was_outage = tried.goal.risk.code is RiskCode.OUTAGE
-        if was_outage and any(e.owner in owners and e.goes_down for e in drain.effects):
+        if was_outage and any(
+            effect.owner in owners and effect.goes_down for effect in drain.effects
+        ):
             return Repetition(Occasion.DRAIN, lasts=False)
-        # A budget of another workload may block this node. That is not the same problem.
-        stays = any(
-            live.node == node for each in owners for live in active_pods_of(each, world.store)
-        )
-        if stays or world.not_checked or drain.doubts or not world.settled:
+        # A budget of another workload may have stopped the drain before these pods left. That is
+        # not the same problem, and proves nothing.
+        pods = (live for workload in owners for live in active_pods_of(workload, world.store))
+        has_pod_on_node = any(live.node == node for live in pods)
+        if has_pod_on_node or world.not_checked or drain.doubts or not world.settled:
             return None
         result = result.continue_with(Uncordon(node), Settle())
-    is_whole = all(nodes) and len(nodes) <= _MAX_DRAINS
-    return Repetition(Occasion.DRAIN, lasts=True) if is_whole else None
+    has_tested_all = all(nodes) and len(nodes) <= _MAX_DRAINS
+    return Repetition(Occasion.DRAIN, lasts=True) if has_tested_all else None
 
 
 def _back_to_normal(
     fixed: Simulated, drained: Sequence[str], replicas: Mapping[Owner, int]
 ) -> Result:
-    """Uncordon the drained nodes, and remove the replicas that were added for their drain."""
-    # Further steps change a world, and the words of the fix still need that of `fixed`.
+    """Continue the fixed drain: uncordon its nodes, and scale the workloads back to `replicas`."""
+    # Further steps change a simulated cluster in place, and the description of the fix still needs
+    # that of `fixed`. So the drain is simulated anew, in the same order of events.
     result = fixed.scenario.simulate(fixed.world.choices.repeat()).result
-    scaled_back = tuple(
-        item.with_replicas(count)
-        for owner, count in replicas.items()
-        if isinstance(item := result.world.store.workloads.get(owner), Scalable)
-    )
+    scaled_back = []
+    for owner, count in replicas.items():
+        workload = result.world.store.workloads.get(owner)
+        if isinstance(workload, Scalable):
+            scaled_back.append(workload.with_replicas(count))
     uncordons = [Uncordon(name) for name in drained if name in result.world.cluster.nodes]
-    return result.continue_with(*uncordons, Apply(scaled_back), Settle())
+    return result.continue_with(*uncordons, Apply(tuple(scaled_back)), Settle())
 
 
 def _next_node(owner: Owner, world: World) -> str:
-    """Return the node of a pod that has moved, or else of any pod of the workload."""
+    """Return the node to drain next for a workload; empty if none of its pods has a node."""
     pods = [live for live in active_pods_of(owner, world.store) if live.node]
-    return min(pods, key=world.initial.has).node if pods else ""
+    if not pods:
+        return ""
+    # Prefer the replacement of an evicted pod, which the initial state does not have.
+    return min(pods, key=world.initial.has).node

@@ -1,4 +1,9 @@
-"""Ends the temporary steps of a fix, and simulates the next rollout."""
+"""Tests whether a fix lasts, or whether the workload gets stuck again in its next rollout.
+
+A fix such as "suspend Job batch" may help only once. After the fix, this module lets the pods that
+it has held back run again, and then simulates `kubectl rollout restart`. The result is a
+`Repetition`, which the answer shows as a `Lasts` row if the problem returns.
+"""
 
 from collections.abc import Callable, Sequence
 from typing import Final
@@ -27,8 +32,8 @@ from kschedx.replay.simulate.run import Result, run, snapshot_of
 _MAX_PODS: Final = 2000
 _MAX_REPLICAS: Final = 30
 """Beyond these sizes, a whole rollout for each fix would slow the answer down."""
-_ONLY_ONCE: Final = (UndoRollout, HoldNewPods)
-"""A restart proves nothing for these: it lacks the revision or the pod that was in the way."""
+_UNTESTABLE_EDITS: Final = (UndoRollout, HoldNewPods)
+"""The edits that a restart cannot test: it lacks the revision or the pod that was in the way."""
 
 
 def repeat_rollout(
@@ -38,52 +43,66 @@ def repeat_rollout(
     before: InitialState,
     make_fix: Callable[[], Result],
 ) -> Repetition | None:
-    """Return whether the workload keeps its pods and can roll out; None if that is not known."""
-    held = [key for edit in edits if isinstance(edit, HoldPods) for key in edit.pods]
-    item = before.store.workloads.get(owner)
+    """Return whether the workload `owner` keeps its pods and can roll out; None if it is unknown.
+
+    `before` is the cluster without the fix's `edits`. `make_fix` simulates them, and is called only
+    if needed.
+    """
+    held_keys = [key for edit in edits if isinstance(edit, HoldPods) for key in edit.pods]
+    workload = before.store.workloads.get(owner)
     is_large = len(before.snapshot.all(Pod)) > _MAX_PODS or (
-        item is not None and item.desired_pods > _MAX_REPLICAS
+        workload is not None and workload.desired_pods > _MAX_REPLICAS
     )
-    if not held and (is_large or any(type(edit) in _ONLY_ONCE for edit in edits)):
+    if not held_keys and (is_large or any(type(edit) in _UNTESTABLE_EDITS for edit in edits)):
         return None
     fixed = make_fix()
     if read_outcome(fixed.world, owner).stop is not None:
         return None
-    if held:
-        fixed = _released(held, before.snapshot, fixed, plane)
-        # `fixed.effects` would leave out what waiting pods preempt anyway.
+    if held_keys:
+        fixed = _release_pods(held_keys, before.snapshot, fixed, plane)
+        # `fixed.effects` would leave out the pods that waiting pods preempt without any change.
+        # Here those are the very point.
         effects = EffectReader(fixed.world, fixed.world.initial, set()).effects
-        if any(each.is_harmed for each in effects):
+        if any(effect.is_harmed for effect in effects):
             return Repetition(Occasion.RELEASE, lasts=False)
-    found = None if is_large else _restarted(owner, fixed, plane)
+    repetition = None if is_large else _simulate_restart(owner, fixed, plane)
     # A moved or held pod may come back while a later rollout has freed the room. That is up to
     # chance, so one good run promises nothing.
     others_may_return = held_pods(edits) or any(isinstance(edit, MovePod) for edit in edits)
-    return None if found and found.lasts and others_may_return else found
+    if repetition and repetition.lasts and others_may_return:
+        return None
+    return repetition
 
 
-def _released(held: Sequence[str], before: Snapshot, fixed: Result, plane: ControlPlane) -> Result:
-    """Give the held pods back to their scheduler."""
-    old = before.all(Pod)
+def _release_pods(
+    held_keys: Sequence[str], before: Snapshot, fixed: Result, plane: ControlPlane
+) -> Result:
+    """Simulate that the pods which a fix has held back can be scheduled again."""
+    original_pods = before.all(Pod)
     pods = dict(fixed.snapshot.all(Pod))
-    for key in filter(pods.__contains__, held):
-        pods[key] = pods[key].with_spec(scheduler_name=old[key].spec.scheduler_name)
+    for key in held_keys:
+        if key in pods:
+            # In a simulation, a pod is held by clearing its schedulerName.
+            pods[key] = pods[key].with_spec(scheduler_name=original_pods[key].spec.scheduler_name)
     change = Change((Settle(),), conditions=Conditions(is_cut_off=stop_if_out_of_work))
     return run(plane, snapshot_of(fixed.world, pods), change)
 
 
-def _restarted(owner: Owner, fixed: Result, plane: ControlPlane) -> Repetition | None:
-    item = as_rollable(fixed.world.store.workloads.get(owner))
-    if item is None:
+def _simulate_restart(owner: Owner, fixed: Result, plane: ControlPlane) -> Repetition | None:
+    """Return whether a restart of the fixed workload completes; None if it proves nothing."""
+    workload = as_rollable(fixed.world.store.workloads.get(owner))
+    if workload is None:
         return None
-    again = with_restart_annotation(item, "again")
-    rollout = Rollout(plane, fixed.snapshot, [again], deletes_old_pods=True)
+    restarted = with_restart_annotation(workload, "again")
+    rollout = Rollout(plane, fixed.snapshot, [restarted], deletes_old_pods=True)
+    # By default, the simulation takes the least favourable order of events.
     worst = read_outcome(rollout.simulate().world, owner)
     if worst.not_checked:
         return None
     if worst.stop is None:
         return Repetition(Occasion.ROLLOUT, lasts=True) if worst.replaces_pods else None
-    if worst.stop.code not in LACKS:
+    if worst.stop.code not in LACKS:  # It stops for another reason, such as a partition.
         return None
+    # The failure counts as certain if it also comes with the opposite choice at every step.
     is_certain = not rollout.simulate(Choices(last=True)).succeeds
     return Repetition(Occasion.ROLLOUT, lasts=False, stop=worst.stop, is_certain=is_certain)

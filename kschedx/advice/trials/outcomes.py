@@ -1,4 +1,10 @@
-"""The outcomes of edits for a pod's whole workload, as the simulator computes them."""
+"""Simulates the edits of a fix in the cluster as it is now, for the whole workload of a pod.
+
+An edit is one change to the pod or the cluster, such as a lower request. The `Outcome` says how far
+the workload then gets, and what that costs other workloads. Kubernetes leaves the order of many
+events open, so an outcome usually covers several orders. Simulations are slow: they are cached, and
+most of them give up when the command has reached its limit of work.
+"""
 
 from collections.abc import Sequence
 from itertools import dropwhile
@@ -33,6 +39,7 @@ from kschedx.replay.simulate.outcome import Outcome
 from kschedx.replay.simulate.pod_limit import MAX_PODS_PER_CONTROLLER
 
 _Key = tuple[str, Edits]
+"""A pod's "namespace/name", and the edits that are simulated for its workload."""
 
 
 class Outcomes:
@@ -48,32 +55,40 @@ class Outcomes:
         self.cluster = cluster
         self._waiting = waiting or WaitingSimulations(control_plane, cluster)
         self._known: dict[_Key, Outcome | None] = {}
+        """The complete outcomes; None where the work limit has cut the simulation short."""
         self._not_restarted: dict[_Key, Experiment] = {}
+        """The simulations behind `_known` whose next rollout has not been simulated yet."""
         self._at_best: dict[_Key, Outcome] = {}
+        """The outcomes from only one order of events."""
         self._unwanted: dict[tuple[_Key, Wanted], Outcome] = {}
+        """The outcomes whose simulation was stopped early, since the caller had no use for them."""
 
     def of(self, edits: Edits, pod: Pod, wanted: Wanted = Wanted.ANY) -> Outcome | None:
         """Return how far the pod's workload gets with these edits; None at the work limit.
 
-        An outcome that is not `wanted` may lack some of its harm, and must not be shown.
+        The outcome also says what would stop the next rollout. `wanted` names the outcomes that
+        the caller can use. Any other one may lack some of its harm, and must not be shown.
         """
         key = (pod.key, edits)
-        outcome = self._of_trial(edits, pod, wanted)
+        outcome = self._without_next_rollout(edits, pod, wanted)
         if outcome and (experiment := self._not_restarted.pop(key, None)):
             with Allowance(SearchKind.ROLLOUT_OF_FIX):
-                self._known[key] = outcome = experiment.with_next_rollout(outcome)
+                outcome = experiment.with_next_rollout(outcome)
+                self._known[key] = outcome
         return outcome
 
-    def _of_trial(self, edits: Edits, pod: Pod, wanted: Wanted) -> Outcome | None:
-        """Like `of`, but without the later restart, which only matters if the fix is shown."""
+    def _without_next_rollout(self, edits: Edits, pod: Pod, wanted: Wanted) -> Outcome | None:
+        """Like `of`, but without the next rollout, which only matters if the fix is shown."""
         if not edits:
             return self._waiting.of(pod)
         key = pod.key, edits
         if key not in self._known and (key, wanted) not in self._unwanted:
+            # This None stays if the `with` block is left early, at the work limit.
             self._known[key] = None
             with Allowance(SearchKind.ROLLOUT_OF_FIX):
                 experiment = self._experiment(edits, pod)
-                self._known[key] = outcome = _outcome(experiment, edits, wanted)
+                outcome = _run_experiment(experiment, edits, wanted)
+                self._known[key] = outcome
                 if not wanted.includes(outcome):
                     del self._known[key]
                     self._unwanted[key, wanted] = outcome
@@ -82,26 +97,29 @@ class Outcomes:
         return self._known.get(key) or self._unwanted.get((key, wanted))
 
     def simulate(self, edits: Edits, pod: Pod) -> Outcome:
-        """Like `of`, for what the user has asked about, which the work limit never cuts short."""
+        """Like `of`, but never cut short by the work limit. It is for edits that the user names."""
         experiment = self._experiment(edits, pod)
-        outcome = _outcome(experiment, edits, Wanted.ANY)
+        outcome = _run_experiment(experiment, edits, Wanted.ANY)
         return experiment.with_next_rollout(outcome) if edits else outcome
 
     def repeat(self, edits: Edits, pod: Pod) -> Repetition | None:
-        """Return whether the edits last beyond their temporary steps, and the next rollout."""
+        """Return whether the fix still holds after its temporary steps, and in the next rollout.
+
+        Return None if that is not known.
+        """
         from kschedx.advice.trials.next_rollout import repeat_rollout
 
-        plain = self._waiting.experiment(pod)
+        without_edits = self._waiting.experiment(pod)
         return repeat_rollout(
             edits,
-            plain.owner,
+            without_edits.owner,
             self.control_plane,
-            plain.before,
+            without_edits.before,
             lambda: self._experiment(edits, pod).to_its_end(),
         )
 
     def at_best(self, edits: Edits, pod: Pod) -> Outcome | None:
-        """Like `of`, but from one order of events, which rules out most trials of a search."""
+        """Like `of`, but from only one order of events. It is a cheap way to rule edits out."""
         if not edits:
             return self._waiting.of(pod)
         if (key := (pod.key, edits)) not in self._known and key not in self._at_best:
@@ -110,9 +128,9 @@ class Outcomes:
         return self._known.get(key) or self._at_best.get(key)
 
     def of_group(self, edits: Edits, pods: Sequence[Pod]) -> Outcome | None:
-        """Return how far waiting pods of any workloads get, in one order of events.
+        """Return how far these waiting pods get, in one order of events; None at the work limit.
 
-        The edits must not change these pods. Return None at the work limit.
+        The pods may belong to different workloads. The edits must not change the pods themselves.
         """
         group = frozenset(pod.key for pod in pods)
         if not edits:
@@ -131,119 +149,170 @@ class Outcomes:
     def with_least_amounts(
         self, fix: Candidate, pod: Pod, wanted: Wanted = Wanted.ANY, *, may_grow: bool = False
     ) -> Candidate:
-        """Return the fix with the least amounts that reach the goal, and with its outcome.
+        """Return the fix with the mildest amounts that solve the problem, and with its outcome.
 
-        With `may_grow`, an autoscaler may add more nodes for the sake of a milder amount.
+        Amounts are numbers in the edits, such as of new nodes. If none solve the problem, they stay
+        as they are. With `may_grow`, a milder amount is taken even if an autoscaler then has to add
+        more nodes.
         """
         start = work_done()
-        edits, outcome = fix.edits, self._of_trial(fix.edits, pod, wanted)
+        outcome = self._without_next_rollout(fix.edits, pod, wanted)
         is_costly = work_done() - start > MAX_WORK_OF_TRIAL
-        # No amount is known to be enough for more pods than a simulation creates.
-        most = max(MAX_PODS_PER_CONTROLLER, len(self.cluster.snapshot.all(Pod)))
-        is_short = outcome and outcome.stop and outcome.wanted <= most
-        if outcome and is_short and not (outcome.reaches_goal or outcome.not_checked):
-            edits = tuple(edit.for_more(outcome.wanted - outcome.ready or 1) for edit in edits)
-        goal = outcome if edits == fix.edits else self._of_trial(edits, pod, Wanted.REACHES_GOAL)
+        edits = self._scale_up_if_short(fix.edits, outcome)
+        # `goal` is the outcome that milder amounts have to match.
+        goal = (
+            outcome
+            if edits == fix.edits
+            else self._without_next_rollout(edits, pod, Wanted.REACHES_GOAL)
+        )
         if goal is None or not goal.reaches_goal:
             return self.tested(fix, pod, wanted)
-        # Nodes beside another edit may be needless, if an autoscaler then adds them.
-        has_nodes = any(isinstance(edit, AddNode) for edit in edits[1:])
-        if not (
-            has_nodes or any(edit.milder() or isinstance(edit, LowerRequest) for edit in edits)
-        ):
+
+        # New nodes that follow another edit may be needless, if an autoscaler then adds them.
+        has_extra_nodes = any(isinstance(edit, AddNode) for edit in edits[1:])
+        may_be_milder = has_extra_nodes or any(
+            edit.milder() or isinstance(edit, LowerRequest) for edit in edits
+        )
+        if not may_be_milder:
             return self.tested(fix, pod)
-        if goal.is_matched_by(self.of((), pod)):  # waiting would do, so any amount seems enough
+        # If mere waiting does as well, any amount would seem to be enough.
+        if goal.is_matched_by(self.of((), pod)):
             return self.tested(fix, pod)
 
-        def is_enough(milder: Edits) -> bool:
+        def is_enough(milder_edits: Edits) -> bool:
             as_good = Wanted.REACHES_GOAL if goal.victims else Wanted.WITHOUT_VICTIMS
-            other = self._of_trial(milder, pod, as_good)
-            if other is not None and (may_grow or has_nodes):
-                other = replace(other, added_nodes=())
-            return goal.is_matched_by(other)
+            milder_outcome = self._without_next_rollout(milder_edits, pod, as_good)
+            if milder_outcome is not None and (may_grow or has_extra_nodes):
+                milder_outcome = replace(milder_outcome, added_nodes=())
+            return goal.is_matched_by(milder_outcome)
 
         edits = least(edits, is_enough)
-        fix = self.tested(fix if edits == fix.edits else replace(fix, edits=edits, nodes=()), pod)
-        if is_costly:
+        if edits != fix.edits:
+            fix = replace(fix, edits=edits, nodes=())
+        fix = self.tested(fix, pod)
+        if is_costly:  # The refinements below would take many more simulations.
             return fix
         fix = fix.with_rows(*limit_rows(edits, is_enough, pod, self.cluster))
         return self._with_lasting_amount(fix, pod, goal)
 
+    def _scale_up_if_short(self, edits: Edits, outcome: Outcome | None) -> Edits:
+        """Return the edits with amounts for the pods that are still stuck in their `outcome`."""
+        # No amount is known to be enough for more pods than a simulation creates.
+        max_pods = max(MAX_PODS_PER_CONTROLLER, len(self.cluster.snapshot.all(Pod)))
+        if not (outcome and outcome.stop and outcome.wanted <= max_pods):
+            return edits
+        if outcome.reaches_goal or outcome.not_checked:
+            return edits
+        missing_pods = (outcome.wanted - outcome.ready) or 1
+        return tuple(edit.for_more(missing_pods) for edit in edits)
+
     def _with_lasting_amount(self, fix: Candidate, pod: Pod, goal: Outcome) -> Candidate:
-        """Return the fix with a lower request, if the next rollout needs that."""
+        """Return the fix with a still lower request, if the next rollout needs that."""
         if fix.outcome is None or fix.outcome.next_rollout is None:
             return fix
 
-        def lasts(deeper: Edits) -> bool:
-            outcome = self.of(deeper, pod)
+        def lasts(deeper_cut: Edits) -> bool:
+            outcome = self.of(deeper_cut, pod)
             return bool(outcome and goal.is_matched_by(outcome) and outcome.next_rollout is None)
 
-        deeper = lasting(fix.edits, lasts)
-        if deeper == fix.edits:
+        deeper_cut = lasting(fix.edits, lasts)
+        if deeper_cut == fix.edits:
             return fix
-        return self.tested(replace(fix, edits=deeper, nodes=()), pod).with_rows(FOR_NEXT_ROLLOUT)
+        return self.tested(replace(fix, edits=deeper_cut, nodes=()), pod).with_rows(
+            FOR_NEXT_ROLLOUT
+        )
 
     def _experiment(self, edits: Edits, pod: Pod) -> Experiment:
+        """Set up the simulation of the pod's workload in the cluster with the edits."""
         experiment = self._waiting.experiment(pod)
         match edits:
             case (UndoRollout(), RecreatePods(pods=keys)) if (
                 experiment.item and not pod.spec.node_name
             ):
-                undone = apply_to_workload(edits, experiment.item)
-                return replace(experiment, item=undone, deleted_later=keys)
-        changed, cluster = apply_all(edits, pod, self.cluster)
-        stored = experiment.item
-        item = stored and apply_to_workload(edits, stored)
-        if item and stored and item.template != stored.template:
+                # The waiting pods are deleted only after the rollback, and may preempt until then.
+                rolled_back = apply_to_workload(edits, experiment.item)
+                return replace(experiment, item=rolled_back, deleted_later=keys)
+        edited_pod, cluster = apply_all(edits, pod, self.cluster)
+        # `item` is the workload, or None if its controller is not simulated.
+        old_workload = experiment.item
+        workload = old_workload and apply_to_workload(edits, old_workload)
+        if workload and old_workload and workload.template != old_workload.template:
             cluster = cluster.without_objects(Pod, pods_to_recreate(edits, pod, self.cluster))
-        elif changed != pod and not (item and any(isinstance(e, PodEdit) for e in edits)):
-            # No controller makes the changed pods, so the user recreates them.
-            pods = (live.pod for live in active_pods_of(experiment.owner, experiment.before.store))
-            job = experiment.before.store.workloads.get(experiment.owner)
-            if job is not None and job.runs_to_completion:
-                cluster = cluster.with_objects([apply_to_workload(edits, cast("Any", job))])
-            else:  # only a Job's running pods go with it
-                pods = (each for each in pods if each.key == pod.key or not each.spec.node_name)
-            new = (recreated(each, self.cluster.snapshot) for each in pods)
-            if changed.spec.node_name not in ("", pod.spec.node_name):  # a corrected nodeName
-                new = (each.with_spec(node_name=changed.spec.node_name) for each in new)
-            cluster = cluster.with_objects([apply_all(edits, p, self.cluster)[0] for p in new])
-        others = [each for edit in edits for each in edit.other_workloads(cluster.snapshot)]
-        experiment = replace(experiment, snapshot=cluster.snapshot, item=item, others=others)
+        elif edited_pod != pod:
+            is_left_to_controller = workload and any(isinstance(edit, PodEdit) for edit in edits)
+            if not is_left_to_controller:
+                cluster = self._recreate_pods(experiment, edits, pod, edited_pod, cluster)
+        others = [other for edit in edits for other in edit.other_workloads(cluster.snapshot)]
+        experiment = replace(experiment, snapshot=cluster.snapshot, item=workload, others=others)
         return with_new_nodes(experiment, edits)
+
+    def _recreate_pods(
+        self, experiment: Experiment, edits: Edits, pod: Pod, edited_pod: Pod, cluster: ClusterView
+    ) -> ClusterView:
+        """Return the cluster after the user has recreated the workload's pods with the edits.
+
+        That is needed if no simulated controller makes the edited pods.
+        """
+        pods = (live.pod for live in active_pods_of(experiment.owner, experiment.before.store))
+        job = experiment.before.store.workloads.get(experiment.owner)
+        if job is not None and job.runs_to_completion:
+            # A Job is recreated as a whole, with its running pods.
+            cluster = cluster.with_objects([apply_to_workload(edits, cast("Any", job))])
+        else:
+            pods = (other for other in pods if other.key == pod.key or not other.spec.node_name)
+        new_node_name = edited_pod.spec.node_name
+        corrects_node_name = new_node_name not in ("", pod.spec.node_name)
+        new_pods = []
+        for old_pod in pods:
+            new_pod = recreated(old_pod, self.cluster.snapshot)
+            if corrects_node_name:
+                new_pod = new_pod.with_spec(node_name=new_node_name)
+            new_pod, _ = apply_all(edits, new_pod, self.cluster)
+            new_pods.append(new_pod)
+        return cluster.with_objects(new_pods)
 
 
 @cached_for_last
 def shared_outcomes(waiting: WaitingSimulations) -> Outcomes:
-    """Return what simulates edits of a diagnosed cluster. All its searches share the results."""
+    """Return the simulator for the cluster of `waiting`. All searches there share its cache."""
     return Outcomes(waiting.control_plane, waiting.cluster, waiting)
 
 
-def _outcome(experiment: Experiment, edits: Edits, wanted: Wanted) -> Outcome:
+def _run_experiment(experiment: Experiment, edits: Edits, wanted: Wanted) -> Outcome:
+    """Return the experiment's outcome, including the pods that the edits themselves stop."""
     outcome = experiment.outcome(wanted)
-    for edit in (edit for edit in edits if isinstance(edit, ScaleDown)):
-        outcome = _with_scale_down(outcome, edit, experiment.before)
+    for edit in edits:
+        if isinstance(edit, ScaleDown):
+            outcome = _with_scale_down(outcome, edit, experiment.before)
     return with_moves(outcome, moved_pods(edits), experiment.before, held_pods(edits))
 
 
 def _with_scale_down(outcome: Outcome, edit: ScaleDown, before: InitialState) -> Outcome:
-    """Add the pods that another workload has given up before the simulation began."""
+    """Return the outcome with the effect on the other workload that `edit` scales down.
+
+    Its pods are removed before the simulation begins, which therefore does not see the loss.
+    """
     pods = active_pods_of(edit.owner, before.store)
-    ready = [live.key for live in pods if live.ready]
-    left = Range.of(sum(key not in edit.pods for key in ready))
-    if left.min == len(ready) or any(each.owner == edit.owner for each in outcome.effects):
+    ready_keys = [live.key for live in pods if live.ready]
+    remaining = Range.of(sum(key not in edit.pods for key in ready_keys))
+    loses_no_ready_pod = remaining.min == len(ready_keys)
+    if loses_no_ready_pod or any(effect.owner == edit.owner for effect in outcome.effects):
         return outcome
     name = ObjectName(*edit.owner)
-    effect = Effect(name, edit.owner, edit.replicas, len(ready), left, left, Range.of(0))
-    return replace(outcome, effects=(*outcome.effects, effect))
+    loss = Effect(
+        name, edit.owner, edit.replicas, len(ready_keys), remaining, remaining, Range.of(0)
+    )
+    return replace(outcome, effects=(*outcome.effects, loss))
 
 
 def with_new_nodes(experiment: Experiment, edits: Edits) -> Experiment:
     """Return the experiment with the times at which the nodes that the edits add may join."""
-    slow = (edit for edit in edits if isinstance(edit, AddNode) and edit.count_at_once)
-    in_turn = [name for edit in slow for name in edit.names]
-    later = dropwhile(lambda edit: isinstance(edit, AddNode), edits)
-    added = (name for edit in later if isinstance(edit, AddNode) for name in edit.names)
-    return replace(
-        experiment, in_turn=in_turn, late=[name for name in added if name not in in_turn]
-    )
+    # With `count_at_once`, the number of nodes is enough only if they join one at a time.
+    one_by_one = (edit for edit in edits if isinstance(edit, AddNode) and edit.count_at_once)
+    in_turn = [name for edit in one_by_one for name in edit.names]
+    # Nodes that are added after another kind of edit may join only once that has had its effect.
+    late: list[str] = []
+    for edit in dropwhile(lambda edit: isinstance(edit, AddNode), edits):
+        if isinstance(edit, AddNode):
+            late.extend(name for name in edit.names if name not in in_turn)
+    return replace(experiment, in_turn=in_turn, late=late)

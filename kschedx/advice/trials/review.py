@@ -1,4 +1,9 @@
-"""Review: applies the rules to the candidates for one problem, and keeps why each has lost."""
+"""Applies the rules to the possible fixes (candidates) for one problem, and records the losers.
+
+A rule says, for example, that no fix may take back a change which protects the cluster. It either
+drops a candidate, or moves it from the short answer to the output of --details. The record lets
+the answer say why an obvious fix is missing.
+"""
 
 from collections.abc import Iterable, Sequence
 
@@ -11,56 +16,76 @@ from kschedx.base.record import replace
 
 
 class Review:
-    """The record of one search for fixes."""
+    """The rules for one problem's fixes, and the record of the search for them."""
 
     def __init__(self, rules: Sequence[FixRule] = (), problem: ProblemFacts | None = None) -> None:
         self.rules = rules
         self.problem = problem or ProblemFacts()
         self.rejected: dict[tuple[str, ...], RejectedFix] = {}
-        """The first loser with each rule and each kind of edits."""
-        self._last: list[Edits] = []
+        """The first candidate that was rejected, by (name of the rule, *codes of its edits)."""
+        self._last_rejected: Edits | None = None
         self.futile: list[str] = []
-        """The culprits whose change was taken back in a simulation, without reaching the goal."""
+        """The names of those to blame whose change was taken back in a simulation, in vain."""
         self.replays = 0
+        """How many sets of edits the searches have tested."""
         self.limit_hit = False
+        """Whether the work limit has cut a search short."""
         self.moves: MoveOutcome | None = None
+        """How the search for pods to move has ended; None if there was none."""
 
     def reject(self, candidate: Candidate, rule: FixRule) -> None:
+        """Record that the candidate has lost by this rule, unless a similar one already has."""
         key = rule.name, *dict.fromkeys(candidate.codes)
-        is_known = candidate.edits in self._last  # a solver has just given the exact reason
-        self._last = [candidate.edits]
-        if key not in self.rejected and not is_known:
+        # A search may reject edits for an exact reason, and its loop then again for a general one.
+        was_just_rejected = candidate.edits == self._last_rejected
+        self._last_rejected = candidate.edits
+        if key not in self.rejected and not was_just_rejected:
             self.rejected[key] = RejectedFix(candidate.message, rule.name, rule.reason)
 
     def rejected_beside(self, offered: Iterable[Candidate]) -> tuple[RejectedFix, ...]:
-        """Return the losers of those kinds of edits of which none is offered."""
-        kinds = {tuple(dict.fromkeys(each.codes)) for each in offered if not each.manual_step}
-        return tuple(loser for key, loser in self.rejected.items() if key[1:] not in kinds)
+        """Return the rejected fixes, except those with the kinds of edits of an offered one."""
+        offered_codes = {tuple(dict.fromkeys(fix.codes)) for fix in offered if not fix.manual_step}
+        return tuple(
+            rejected
+            for (_, *codes), rejected in self.rejected.items()
+            if tuple(codes) not in offered_codes
+        )
 
     def is_worth_simulating(
         self, candidate: Candidate, known: Sequence[Candidate] = (), *, with_details: bool = True
     ) -> bool:
-        """Return False if a rule drops it, whatever its outcome beside the `known` candidates."""
+        """Return False, and record why, if a rule rejects the candidate whatever its outcome.
+
+        `known` are the candidates that have worked so far. With `with_details`, a candidate that
+        only --details would show is still worth simulating.
+        """
         problem = replace(self.problem, others=known)
         for rule in self.rules:
-            applies = not (rule.needs_simulation or (rule.keeps_detail and with_details))
-            if applies and rule.is_broken(candidate, problem):
+            if rule.needs_simulation or (rule.keeps_detail and with_details):
+                continue
+            if rule.is_broken(candidate, problem):
                 self.reject(candidate, rule)
                 return False
         return True
 
     def allows(self, edits: Edits) -> bool:
+        """Return False, and record why, if a rule drops these edits before any simulation."""
         return self.is_worth_simulating(Candidate(edits))
 
     def would_show(self, candidate: Candidate) -> bool:
-        """Return whether no rule makes a detail of it, as far as its facts are known."""
+        """Return False if a rule moves the candidate to --details, as far as is known yet."""
         rules = (rule for rule in self.rules if rule.keeps_detail)
         return not any(rule.is_broken(candidate, self.problem) for rule in rules)
 
     def apply_rules(self, simulated: Iterable[Candidate]) -> list[Candidate]:
-        """Return the candidates that no rule drops. One that is only a detail has its rule."""
+        """Return the simulated candidates that no rule drops.
+
+        A candidate that only --details shows gets the name of the first such rule in its `rule`.
+        """
         kept = list(simulated)
-        for rule in (each for each in self.rules if each.needs_simulation or each.keeps_detail):
+        for rule in self.rules:
+            if not (rule.needs_simulation or rule.keeps_detail):
+                continue  # `is_worth_simulating` applies this rule.
             problem = replace(self.problem, others=kept)
             kept = []
             for candidate in problem.others:

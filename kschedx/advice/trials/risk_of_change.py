@@ -1,4 +1,10 @@
-"""RiskOfChange: one risk of a simulated change, with the workload that it is about."""
+"""One risk of a change that the user plans, with the workload that the risk is about.
+
+The change is a rollout, a drain, a failure of nodes or a script, and the risk is, for example,
+"the rollout of web gets stuck". Code that proposes a fix looks up here what it has to edit: the
+workload before and after the change, and one of its pods. In a simulation, `world` is the cluster
+at the end, and `world.subjects` are the workloads that the change writes.
+"""
 
 from __future__ import annotations
 
@@ -41,18 +47,23 @@ class RiskOfChange(Record, dict=True):
 
     risk: Risk
     run: Simulated
-    """The whole change, in an order of events that has the risk."""
+    """The simulation of the whole change, in an order of events that has the risk."""
     options: AssessmentOptions
+    """The options with which the change was assessed for risks."""
     known: Sequence[Risk] = ()
     """All risks that the change has without a fix."""
     rollout: StuckRollout | None = None
     """The stuck rollout, if that is the risk."""
     drain: DrainAnalysis | None = None
-    """The stuck drain, likewise."""
+    """The stuck drain, if that is the risk."""
 
     @cached_property
     def owner(self) -> Owner:
-        """The workload at risk. For a webhook's outage, it is that of the webhook."""
+        """The workload at risk.
+
+        For a stuck drain, it is that of the first pod which cannot be evicted. For the outage of a
+        webhook, it is the workload that serves the webhook.
+        """
         world = self.run.world
         risk = self.risk
         if self.blockers is not None:
@@ -60,12 +71,13 @@ class RiskOfChange(Record, dict=True):
         elif risk.workload is not None:
             return risk.effect.owner if risk.effect else Owner(*risk.workload.parts)
         else:
-            lost = (
-                w for w in world.initial.webhooks if w.webhook.name in world.webhooks.interrupted
+            interrupted = (
+                backend
+                for backend in world.initial.webhooks
+                if backend.webhook.name in world.webhooks.interrupted
             )
-            live = world.initial.store.pods[
-                next(chain(lost, world.webhooks.without_endpoint())).pods[0]
-            ]
+            first_backend = next(chain(interrupted, world.webhooks.without_endpoint()))
+            live = world.initial.store.pods[first_backend.pods[0]]
         return world.store.workload_of(live) or Owner.of(live.pod)
 
     @property
@@ -80,6 +92,7 @@ class RiskOfChange(Record, dict=True):
 
     @property
     def blockers(self) -> Blockers | None:
+        """What stops the drain; None if the risk is not a stuck drain."""
         return self.drain.blockers if self.drain else None
 
     @property
@@ -88,7 +101,10 @@ class RiskOfChange(Record, dict=True):
         return self.run.scenario.cluster
 
     def item(self, owner: Owner | None = None) -> Workload | None:
-        """Return a workload as the change leaves it. For a CronJob, that is its next Job."""
+        """Return a workload as the change leaves it, by default the one at risk; None if unknown.
+
+        For a CronJob, return its next Job.
+        """
         owner = owner or self.owner
         if cron_job := self.cron_job(owner):
             return cron_job.next_run()
@@ -110,17 +126,23 @@ class RiskOfChange(Record, dict=True):
         return self.run.world.snapshot.get(CronJob, f"{owner.namespace}/{owner.name}")
 
     def pod(self, owner: Owner | None = None) -> Pod:
-        """Return a pod of a workload: a new one if the change writes it, or else one of today."""
+        """Return a typical pod of a workload, by default of the one at risk.
+
+        It is made from the template if the change writes the workload, if that has no pods, or if
+        an operator manages them. Otherwise it is an existing pod, or failing that an empty one.
+        """
         owner = owner or self.owner
         world = self.run.world
         if cron_job := self.cron_job(owner):
-            # The steps must name the CronJob, since the Job of its next run has a made-up name.
+            # A fix must name the CronJob, since the Job of its next run has a made-up name.
             return pod_from_template(cron_job.template, cron_job, cron_job.name, {}, "")
         pods = active_pods_of(owner, world.initial.store) or active_pods_of(owner, world.store)
-        item = self.item(owner)
-        is_new = owner in world.subjects or not pods or operator_of_pod(pods[0].pod, world.snapshot)
-        if item is not None and is_new:
-            return pod_from_template(item.template, item, item.name, {}, "")
+        workload = self.item(owner)
+        needs_new_pod = (
+            owner in world.subjects or not pods or operator_of_pod(pods[0].pod, world.snapshot)
+        )
+        if workload is not None and needs_new_pod:
+            return pod_from_template(workload.template, workload, workload.name, {}, "")
         return pods[0].pod if pods else Pod()
 
     @property
@@ -131,29 +153,32 @@ class RiskOfChange(Record, dict=True):
 
     @cached_property
     def written_limits(self) -> list[Object]:
-        """The quotas and the like that the script writes, as it leaves them."""
+        """The ResourceQuotas and LimitRanges that the change writes in the workload's namespace."""
         before = self.cluster.snapshot
-        now = self.run.world.snapshot
+        after = self.run.world.snapshot
         items = (
-            now.get(kind, key) for kind in LIMIT_KINDS for key in before.changed_keys(kind, now)
+            after.get(kind, key) for kind in LIMIT_KINDS for key in before.changed_keys(kind, after)
         )
         return [item for item in items if item and item.namespace == self.owner.namespace]
 
     def must_follow(self, edit: Edit) -> bool:
-        """Return whether an edit can be made only after the script, which writes its object."""
-        is_of_limit = edit.edits_kind in LIMIT_KINDS
-        return is_of_limit and any(type(item) is edit.edits_kind for item in self.written_limits)
+        """Return whether an edit must come after the user's script, which would overwrite it."""
+        edits_a_limit = edit.edits_kind in LIMIT_KINDS
+        return edits_a_limit and any(type(item) is edit.edits_kind for item in self.written_limits)
 
 
 def changed_nodes(goal: RiskOfChange) -> set[str]:
-    """Return the nodes that the change closes or removes. A fix must not count on them."""
+    """Return the nodes that the change drains, adds, removes or alters. No fix may count on them.
+
+    A node is altered if its spec changes, as by a cordon or a taint, or if it loses a label value.
+    """
     drain = drain_in(goal.run)
-    now = goal.run.world.snapshot
+    after = goal.run.world.snapshot
     before = goal.cluster.snapshot
     changed = set(drain.maintenance.nodes if drain else ())
-    for name in before.changed_keys(Node, now):
+    for name in before.changed_keys(Node, after):
         old = before.get(Node, name)
-        new = now.get(Node, name)
+        new = after.get(Node, name)
         if (
             old is None
             or new is None

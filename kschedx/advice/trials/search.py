@@ -1,6 +1,9 @@
-"""The loop of every solver: it tries sets of edits in turn, within the work limit.
+"""The loop that searches for fixes share: it tests sets of edits in turn, within a work limit.
 
-A solver is a proposer that has to simulate, as its next edits depend on how the last ones ended.
+A `Solver` knows one kind of problem, such as a Pending pod. It yields trials, each a set of edits
+like "lower the cpu request", and tests them. `search` skips the trials that cannot improve on the
+fixes so far, and stops when the work is used up. The card is the short answer, which has places
+for only a few fixes.
 """
 
 from __future__ import annotations
@@ -27,7 +30,7 @@ if TYPE_CHECKING:
     from kschedx.replay.simulate.scenario import Scenario
 
 _PATIENCE_FOR_CLUSTER_FIX: Final = 3
-"""A search goes on that many times as long while it has no fix on the cluster's side."""
+"""A search goes on this many times as long while none of its fixes changes the cluster."""
 
 
 class Trial(Record):
@@ -41,15 +44,15 @@ class Trial(Record):
     is_exact: bool = False
     """Whether the amounts are as small as they should be, so that the search leaves them."""
     model: Candidate | None = None
-    """The candidate with these edits, if scheduling one pod has shown that they are harmless."""
+    """The candidate that these edits come from, if a remedy has already found them harmless."""
 
     # The rest matters only if the edits are tested with the user's change.
     owner: Owner | None = None
     """The workload that the edits change, if it is not the one at risk."""
     scenario: Scenario | None = None
-    """The change with the edits, if the remedy has made them, as for the flags of a drain."""
+    """The user's change with the edits, if the remedy has built it, as for the flags of a drain."""
     steps: tuple[Step, ...] = ()
-    """The instructions for those edits."""
+    """The user's instructions for the edits in `scenario`."""
     is_for_one: bool = False
     """Whether to leave out the other workloads that have the same cause."""
 
@@ -68,10 +71,10 @@ class Solver(Generic[T]):
         raise NotImplementedError
 
     def replay(self, trial: T) -> Candidate | T | None:
-        """Replay the trial's edits, and return a fix if they work.
+        """Test the trial's edits, and return a fix if they work.
 
-        Otherwise, return an extended trial to replay next, or None to give up. The fix's `harm`
-        comes from the rules in `kschedx.advice.harm`.
+        Otherwise, return an extended trial to test next, or None to give up. If the fix must not be
+        made, its `harm` has the reason, from the rules in `kschedx.advice.harm`.
         """
         raise NotImplementedError
 
@@ -80,7 +83,7 @@ class Solver(Generic[T]):
         return kind_of(edits)
 
     def is_first(self, fix: Candidate) -> bool:
-        """Return whether a fix will do as fix 1, so that later trials get little work."""
+        """Return whether a fix is good enough to come first, so that later trials get less work."""
         return fix.complete
 
 
@@ -105,47 +108,54 @@ class SearchLimits(Record):
 def search(
     solver: Solver[T], limits: SearchLimits, review: Review, known: Sequence[Candidate] = ()
 ) -> list[Candidate]:
-    """Replay the solver's trials in order, and return those that work, the harmful ones last.
+    """Test the solver's trials in order, and return the fixes that work, the harmful ones last.
 
-    `known` are those of an earlier search. They count toward the limits, and are not returned.
+    `review` has the rules that a fix must pass, and records why the others have lost. `known` are
+    the fixes of an earlier search. They count toward the limits, and are not returned.
     """
-    found = list(known)
-    harmful = list[Candidate]()
-    for_card: list[Candidate] = []
+    fixes = list(known)
+    harmful_fixes: list[Candidate] = []
+    card_fixes: list[Candidate] = []
+    # The block ends early, with the fixes so far, if it uses up its allowance of work.
     with Allowance(SearchKind.FIXES) as allowance:
         for trial in solver.trials():
             proposed = Candidate(trial.edits, stated_kind=solver.kind_of(trial.edits))
-            has_complete_fix = limits.is_solved or any(each.complete for each in for_card)
+            has_complete_fix = limits.is_solved or any(fix.complete for fix in card_fixes)
+            # A search that extends an earlier one is meant to find more, so it saves no work.
             is_solved = has_complete_fix and not known
             with_details = limits.with_details or not is_solved
-            if not review.is_worth_simulating(proposed, found, with_details=with_details):
+            if not review.is_worth_simulating(proposed, fixes, with_details=with_details):
                 continue
+
             result: Candidate | FixRule = NO_PLACE
-            if not limits.only_shown or would_be_shown(proposed.remedy_kind, for_card):
+            if not limits.only_shown or would_be_shown(proposed.remedy_kind, card_fixes):
                 result = _replayed(
-                    solver, replace(trial, is_alternative=is_solved), limits, found, review
+                    solver, replace(trial, is_alternative=is_solved), limits, fixes, review
                 )
             if isinstance(result, FixRule):
                 review.reject(proposed, result)
-            elif _is_redundant(result, kept := harmful if result.harm else found, limits):
-                review.reject(result, NO_BETTER)
             else:
-                kept.append(result)
-                for_card = list(filter(review.would_show, found))
-            if sum(not each.is_partial for each in found) >= limits.max_fixes:
+                kept = harmful_fixes if result.harm else fixes
+                if _is_redundant(result, kept, limits):
+                    review.reject(result, NO_BETTER)
+                else:
+                    kept.append(result)
+                    card_fixes = list(filter(review.would_show, fixes))
+
+            if sum(not fix.is_partial for fix in fixes) >= limits.max_fixes:
                 break
-            if not known and any(map(solver.is_first, found)):
-                sides = {each.remedy_kind.side for each in found if each.complete}
+            if not known and any(map(solver.is_first, fixes)):
+                sides = {fix.remedy_kind.side for fix in fixes if fix.complete}
                 allowance.end_if_late(1 if Side.CLUSTER in sides else _PATIENCE_FOR_CLUSTER_FIX)
     review.limit_hit |= allowance.ran_out
-    return [*found[len(known) :], *harmful]
+    return [*fixes[len(known) :], *harmful_fixes]
 
 
 def _replayed(
-    solver: Solver[T], trial: T, limits: SearchLimits, found: Sequence[Candidate], review: Review
+    solver: Solver[T], trial: T, limits: SearchLimits, fixes: Sequence[Candidate], review: Review
 ) -> Candidate | FixRule:
-    """Replay a trial and its extensions. Return the one that works, or why none does."""
-    while not _is_pointless(trial.edits, found, limits):
+    """Test a trial and its extensions. Return the fix that works, or the rule by which it loses."""
+    while not _is_pointless(trial.edits, fixes, limits):
         stop_if_out_of_work()
         charge_work(Units.FIX_TRIED)
         result = solver.replay(trial)
@@ -175,26 +185,32 @@ def _is_redundant(fix: Candidate, kept: Sequence[Candidate], limits: SearchLimit
 
 
 def _count_same_kind(edits: Edits, fixes: Sequence[Candidate]) -> int:
+    """Return how many of the fixes have the same kinds of edits as `edits`, in the same order."""
     return [fix.codes for fix in fixes].count(tuple(edit.code for edit in edits))
 
 
 def _is_no_better(edits: Edits, fix: Candidate) -> bool:
-    """Return whether the edits cannot be better than a fix that was already found.
-
-    For example, they include all edits of the fix, or they lower the same request further.
-    """
-    if all(any(_includes(edit, one) for edit in edits) for one in fix.edits):
+    """Return whether the edits cannot be better than a fix that was already found."""
+    # They include all edits of the fix.
+    if all(any(_includes(edit, fix_edit) for edit in edits) for fix_edit in fix.edits):
         return True
-    if len(edits) == len(fix.edits) and any(_same_request(e, o) for e in edits for o in fix.edits):
+    # They are just as many, and lower a request that the fix lowers too.
+    if len(edits) == len(fix.edits) and any(
+        _lower_same_request(edit, fix_edit) for edit in edits for fix_edit in fix.edits
+    ):
         return True
+    # Changing one host port and removing another is no new idea.
     if {ChangeHostPort, DropHostPort} <= set(map(type, edits)) and ChangeHostPort.code in fix.codes:
-        return True  # changing one host port and removing another is no new idea
-    sizes = {(one.cpu_milli, one.memory_bytes) for one in fix.edits if isinstance(one, AddNode)}
-    nodes = (edit for edit in edits if sizes and isinstance(edit, AddNode))
+        return True
+    # After a fix that adds nodes, only a plain copy of a node of another size is worth a try.
+    sizes = {(edit.cpu_milli, edit.memory_bytes) for edit in fix.edits if isinstance(edit, AddNode)}
+    if not sizes:
+        return False
+    nodes = (edit for edit in edits if isinstance(edit, AddNode))
     return any(node.differences or (node.cpu_milli, node.memory_bytes) in sizes for node in nodes)
 
 
-def _same_request(edit: Edit, other: Edit) -> bool:
+def _lower_same_request(edit: Edit, other: Edit) -> bool:
     return (
         isinstance(edit, LowerRequest)
         and isinstance(other, LowerRequest)
@@ -205,24 +221,25 @@ def _same_request(edit: Edit, other: Edit) -> bool:
 def _includes(edit: Any, other: Any) -> bool:
     """Return whether `edit` makes the same change as `other`, or lowers its request further."""
     if isinstance(edit, CorrectNodeLabel) and isinstance(other, CorrectNodeLabel):
-        # It may be proposed both as a guess and for a typo.
-        return (edit.key, edit.new_key, edit.new_value) == (
-            other.key,
-            other.new_key,
-            other.new_value,
+        # The same correction may be proposed both as a guess and for a typo.
+        return (
+            edit.key == other.key
+            and edit.new_key == other.new_key
+            and edit.new_value == other.new_value
         )
-    return bool(edit == other or (_same_request(edit, other) and edit.after <= other.after))
+    return bool(edit == other or (_lower_same_request(edit, other) and edit.after <= other.after))
 
 
-def _covers(other: Candidate, fix: Candidate) -> bool:
-    """Return whether the earlier fix `other` makes `fix` unnecessary.
+def _covers(earlier: Candidate, fix: Candidate) -> bool:
+    """Return whether an `earlier` fix makes `fix` unnecessary.
 
-    This requires that every node in `fix.nodes` is also in `other.nodes`. The two fixes must also
+    This requires that every node in `fix.nodes` is also in `earlier.nodes`. The two fixes must also
     be alike: they loosen the same placement rules, or they evict the same pods with the same kinds
     of edits, or they begin with the same edit and `fix` needs more others.
     """
-    rules = [frozenset(edit.rule or edit for edit in each.edits) for each in (other, fix)]
-    same_victims = bool(fix.evicts) and other.evicts == fix.evicts and other.codes == fix.codes
-    is_longer = len(fix.edits) > len(other.edits) > 1 and fix.edits[0] == other.edits[0]
-    is_alike = rules[0] == rules[1] or same_victims or is_longer
-    return is_alike and set(fix.nodes) <= set(other.nodes)
+    earlier_rules = frozenset(edit.rule or edit for edit in earlier.edits)
+    rules = frozenset(edit.rule or edit for edit in fix.edits)
+    same_victims = bool(fix.evicts) and earlier.evicts == fix.evicts and earlier.codes == fix.codes
+    is_longer = len(fix.edits) > len(earlier.edits) > 1 and fix.edits[0] == earlier.edits[0]
+    is_alike = earlier_rules == rules or same_victims or is_longer
+    return is_alike and set(fix.nodes) <= set(earlier.nodes)

@@ -1,4 +1,10 @@
-"""Turns the fixes that a search found into advice for people: an action, rows and diffs."""
+"""Turns a fix that a search has found into advice for people: an action, rows, diffs and commands.
+
+The action is one sentence, such as "Lower the cpu request of Deployment web". The rows below it
+have labels such as Result, Harm and Note. A fix consists of edits, and a step is the instruction
+for making one edit. `Wording` is the context for the words: the pod, the cluster, and the namespace
+that names omit. Its `new` is true if the pod does not exist yet.
+"""
 
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import chain
@@ -47,9 +53,14 @@ from kschedx.model.snapshot.snapshot import Snapshot
 def wording_for(
     pod: Pod, cluster: ClusterView, namespace: str | None = None, **options: Any
 ) -> Wording:
-    """Return the context for the fixes of a pod. Names omit `namespace`, or else the pod's."""
-    namespace = pod.namespace if namespace is None else namespace
-    return Wording(cluster, namespace, pod, _source(pod, cluster.snapshot, namespace), **options)
+    """Return the context for describing the fixes of a pod.
+
+    Names omit `namespace`, which is the pod's by default. `options` are more fields of `Wording`.
+    """
+    if namespace is None:
+        namespace = pod.namespace
+    source = _source_of_spec(pod, cluster.snapshot, namespace)
+    return Wording(cluster, namespace, pod, source, **options)
 
 
 def word_candidate(candidate: Candidate, wording: Wording) -> Fix:
@@ -58,12 +69,11 @@ def word_candidate(candidate: Candidate, wording: Wording) -> Fix:
     if fix.harm:
         return fix.with_description(_warning(fix, wording))
     step = fix.manual_step
-    return _with_group_harm(
-        _of_manual(fix, step, wording) if step else _of_edits(fix, wording), wording
-    )
+    fix = _describe_manual_step(fix, step, wording) if step else _of_edits(fix, wording)
+    return _with_group_harm(fix, wording)
 
 
-def _source(pod: Pod, snapshot: Snapshot, namespace: str) -> Operated | str:
+def _source_of_spec(pod: Pod, snapshot: Snapshot, namespace: str) -> Operated | str:
     """Return what defines the pod's spec, such as "Deployment web".
 
     Return "" for an operator's pod that exists already.
@@ -74,130 +84,159 @@ def _source(pod: Pod, snapshot: Snapshot, namespace: str) -> Operated | str:
 
 
 def _of_edits(fix: Fix, wording: Wording) -> Fix:
-    fix, selectors = _with_pool_selector(fix, wording)
+    """Return a fix that consists of edits with its action, rows, diffs and final commands."""
+    fix, selector_edits = _with_pool_selector(fix, wording)
+    # If the pod is yet to be made from a new template, the edits cause no restart of their own.
     restart = RestartPrice() if wording.new else restart_of(fix.edits, wording)
-    prices = prices_of(fix.edits, wording.pod, wording.cluster)
-    places = _places(fix, wording)
-    diffs = diffs_by_owner(places, wording)
+    drawbacks = prices_of(fix.edits, wording.pod, wording.cluster)
+    lasting_steps = _make_steps_lasting(fix, wording)
+    diffs = diffs_by_owner(lasting_steps, wording)
     fix = replace(
         fix,
-        steps=tuple(place.step for place in places),
+        steps=tuple(lasting.step for lasting in lasting_steps),
         diffs=tuple(chain(*diffs.values())),
-        added_nodes=tuple(e.added_nodes(wording) for e in fix.edits if isinstance(e, AddNode)),
+        added_nodes=tuple(
+            edit.added_nodes(wording) for edit in fix.edits if isinstance(edit, AddNode)
+        ),
     )
-    action, provisos = _action(fix, wording)
-    effects = tuple(_effect_rows(fix, wording, restart))
-    said = {row.text for row in effects}  # the outcome of a drain includes the moves
+    action, action_notes = _describe_action(fix, wording)
+    effect_rows = tuple(_effect_rows(fix, wording, restart))
+    # The rows on the outcome of a drain already include the moved pods.
+    effect_texts = {row.text for row in effect_rows}
     rows = (
-        *effects,
-        *_selector_rows(selectors, restart, wording),
-        *(row for row in move_rows(fix.edits, wording) if row.text not in said),
-        *(Row(Label.HARM, text) for text in prices),
-        *provisos,
+        *effect_rows,
+        *_selector_rows(selector_edits, restart, wording),
+        *(row for row in move_rows(fix.edits, wording) if row.text not in effect_texts),
+        *(Row(Label.HARM, text) for text in drawbacks),
+        *action_notes,
         *(fix.advice.notes if fix.advice else ()),
         *(row for edit in fix.edits for row in edit.rows(wording)),
         *_update_policy_rows(fix, wording),
-        *place_rows(places, wording),
+        *place_rows(lasting_steps, wording),
         *_git_rows(fix, diffs),
     )
-    joined = with_joint_commands(fix.steps, wording.pod, wording.cluster.snapshot)
-    complete, node_rows = with_node_commands(list(joined), fix.edits, wording)
-    return replace(fix, steps=_with_new_run(complete, wording)).with_description(
-        action, (*rows, *node_rows)
-    )
+    joined_steps = with_joint_commands(fix.steps, wording.pod, wording.cluster.snapshot)
+    steps, node_rows = with_node_commands(list(joined_steps), fix.edits, wording)
+    fix = replace(fix, steps=_with_cron_job_run(steps, wording))
+    return fix.with_description(action, (*rows, *node_rows))
 
 
 def _with_pool_selector(fix: Fix, wording: Wording) -> tuple[Fix, Edits]:
-    """Add the steps that a new pool needs if the pod selects the old one by name.
+    """Add the steps that let the pod use a new node pool, if it selects the old pool by name.
 
-    Also return their edits. The simulation had none, as its new nodes keep the old pool's name.
+    Return the fix, and the edits that these steps make. They are not among `fix.edits`, since the
+    new nodes in the simulation keep the old pool's name.
     """
     nodes = [edit.node for edit in fix.edits if isinstance(edit, AddNodeGroup)]
-    nodes += [e for e in fix.edits if isinstance(e, AddNode) and not joins_pool(e, wording)]
-    pools = filter(None, (NewPool.of(each, wording) for each in nodes))
-    edits = tuple({edit.key: edit for pool in pools for edit in pool.selector_edits()}.values())
-    if not edits:
+    for edit in fix.edits:
+        if isinstance(edit, AddNode) and not joins_pool(edit, wording):
+            nodes.append(edit)
+    pools = filter(None, (NewPool.of(node, wording) for node in nodes))
+    by_label = {change.key: change for pool in pools for change in pool.selector_edits()}
+    selector_edits = tuple(by_label.values())
+    if not selector_edits:
         return fix, ()
-    fix = _without_others_of_pool(fix, edits, wording)
-    earlier = [edit for edit in fix.edits if isinstance(edit, PodEdit)]
-    more = steps_for_edits((*earlier, *edits), wording.pod, wording.cluster)[len(earlier) :]
-    kept = [step for step in fix.steps if step.edit or step.code != RecreatePods.code]
-    needed = (isinstance(step.edit, AddNode | AddNodeGroup | PodEdit) for step in kept)
-    end = max((place for place, is_needed in enumerate(needed, 1) if is_needed), default=0)
-    return replace(fix, steps=(*kept[:end], *more, *kept[end:])), edits
+    fix = _without_pods_of_old_pool(fix, selector_edits, wording)
+
+    # The new patches must build on those of the fix's own edits of the pod.
+    pod_edits = [edit for edit in fix.edits if isinstance(edit, PodEdit)]
+    all_pod_steps = steps_for_edits((*pod_edits, *selector_edits), wording.pod, wording.cluster)
+    new_steps = all_pod_steps[len(pod_edits) :]
+    # The new steps end with the deletion of the waiting pods, if needed, so an old one is dropped.
+    old_steps = [step for step in fix.steps if step.edit or step.code != RecreatePods.code]
+    # The new steps follow the last step that adds nodes or edits the pod.
+    position = 0
+    for index, step in enumerate(old_steps):
+        if isinstance(step.edit, AddNode | AddNodeGroup | PodEdit):
+            position = index + 1
+    steps = (*old_steps[:position], *new_steps, *old_steps[position:])
+    return replace(fix, steps=steps), selector_edits
 
 
-def _without_others_of_pool(fix: Fix, selectors: Sequence[PodEdit], wording: Wording) -> Fix:
-    """Take back the promise to other pods that select the old pool, as no step changes them."""
+def _without_pods_of_old_pool(fix: Fix, selector_edits: Sequence[PodEdit], wording: Wording) -> Fix:
+    """Return the fix without its claim to schedule other pods that select the old pool by name.
+
+    The simulation has placed them on the new nodes, but no step changes their selectors.
+    """
     if fix.outcome is None:
         return fix
-    waiting = (wording.cluster.waiting.get(key) for key in fix.outcome.others_placed)
-    left = [
-        view.key
-        for view in waiting
-        if view and any(edit.apply_to_pod(view.pod) != view.pod for edit in selectors)
-    ]
-    if not left:
+    excluded_keys = []
+    for key in fix.outcome.others_placed:
+        view = wording.cluster.waiting.get(key)
+        if view and any(edit.apply_to_pod(view.pod) != view.pod for edit in selector_edits):
+            excluded_keys.append(view.key)
+    if not excluded_keys:
         return fix
-    placed = tuple(key for key in fix.outcome.others_placed if key not in left)
-    need = inflect(len(left), "needs", "need")
-    note = Row(Label.NOTE, f"{wording.pods(left)} {need} the same change to use the new nodes")
+    placed = tuple(key for key in fix.outcome.others_placed if key not in excluded_keys)
+    verb = inflect(len(excluded_keys), "needs", "need")
+    pods = wording.pods(excluded_keys)
+    note = Row(Label.NOTE, f"{pods} {verb} the same change to use the new nodes")
     return replace(fix, outcome=replace(fix.outcome, others_placed=placed)).with_rows(note)
 
 
-def _with_new_run(made: Sequence[Step], wording: Wording) -> tuple[Step, ...]:
-    """Add a run of the CronJob whose waiting Jobs the steps delete. Its next may be days away."""
+def _with_cron_job_run(steps: Sequence[Step], wording: Wording) -> tuple[Step, ...]:
+    """Append a step that starts a run of the CronJob, if the steps delete its waiting Jobs.
+
+    The next scheduled run may be days away.
+    """
     snapshot = wording.cluster.snapshot
-    patches = (step for step in made if step.command and isinstance(step.edit, PodEdit))
-    changed = (find_object(step.target, snapshot) for step in patches if step.target)
-    cron = next((item for item in changed if isinstance(item, CronJob)), None)
-    if cron is None or wording.new or not (deleted := jobs_to_delete(cron, snapshot)):
-        return tuple(made)
-    *first, last = made
-    if cron.spec.concurrency_policy == "Forbid":  # the policy does not count a run by hand
-        last = replace(
-            last, wait="for 10s, and stop here if the CronJob starts a missed run itself"
+    patches = (step for step in steps if step.command and isinstance(step.edit, PodEdit))
+    patched_objects = (find_object(step.target, snapshot) for step in patches if step.target)
+    cron_job = next((item for item in patched_objects if isinstance(item, CronJob)), None)
+    if cron_job is None or wording.new or not (deleted_jobs := jobs_to_delete(cron_job, snapshot)):
+        return tuple(steps)
+    *earlier_steps, last_step = steps
+    # The policy does not count a Job that was created by hand, so two runs could overlap.
+    if cron_job.spec.concurrency_policy == "Forbid":
+        last_step = replace(
+            last_step, wait="for 10s, and stop here if the CronJob starts a missed run itself"
         )
-    source = f"--from=cronjob/{cron.name}"
-    command = kubectl("create", "job", deleted[-1], "-n", cron.namespace, source)
-    return *first, last, Step("start-job", f"start a run of CronJob {cron.name}", command=command)
+    source = f"--from=cronjob/{cron_job.name}"
+    command = kubectl("create", "job", deleted_jobs[-1], "-n", cron_job.namespace, source)
+    new_run = Step("start-job", f"start a run of CronJob {cron_job.name}", command=command)
+    return *earlier_steps, last_step, new_run
 
 
-def _selector_rows(selectors: Edits, restart: RestartPrice, wording: Wording) -> Iterator[Row]:
-    """Yield why a selector changes, and what that costs. The simulation has left it out."""
-    if not selectors:
+def _selector_rows(selector_edits: Edits, restart: RestartPrice, wording: Wording) -> Iterator[Row]:
+    """Yield why the pod's selector must change for a new pool, and if that starts a rollout."""
+    if not selector_edits:
         return
-    why = "the pod selects its pool by name, so that must change too"
-    if (
-        not (wording.new or restart.starts_rollout)
-        and restart_of(selectors, wording).starts_rollout
-    ):
-        yield Row(Label.HARM, f"{why}. That starts a rollout, which was not simulated")
+    reason = "the pod selects its pool by name, so that must change too"
+    has_rollout_anyway = wording.new or restart.starts_rollout
+    if not has_rollout_anyway and restart_of(selector_edits, wording).starts_rollout:
+        yield Row(Label.HARM, f"{reason}. That starts a rollout, which was not simulated")
     else:
-        yield Row(Label.NOTE, why)
+        yield Row(Label.NOTE, reason)
 
 
 def _git_rows(fix: Fix, diffs: Mapping[tuple[Row, ...], Sequence[Diff]]) -> Iterator[Row]:
-    """Yield each owner with its diffs. One that only repeats a command is left to --details."""
-    by_hand = any(step.target and not step.command for step in fix.steps) or not fix.commands
+    """Yield the "In git" rows that say where to make a change, each followed by its diffs.
+
+    `diffs` is keyed by those rows. A diff that only repeats a command is left to --details.
+    """
+    needs_manual_edit = (
+        any(step.target and not step.command for step in fix.steps) or not fix.commands
+    )
     edits = (*fix.edits, *(step.edit for step in fix.steps if step.edit))
-    is_needed = by_hand or any(edit.needs_diff for edit in edits)
-    for owner, changes in diffs.items():
-        yield from owner
-        yield from (replace(diff.row, is_detail=not (owner or is_needed)) for diff in changes)
+    needs_diff = needs_manual_edit or any(edit.needs_diff for edit in edits)
+    for owner_rows, owner_diffs in diffs.items():
+        yield from owner_rows
+        for diff in owner_diffs:
+            yield replace(diff.row, is_detail=not (owner_rows or needs_diff))
 
 
 def _update_policy_rows(fix: Fix, wording: Wording) -> Iterator[Row]:
     """Yield a row if the patch of a template also changes how its pods are updated."""
     changes_template = any(isinstance(edit, PodEdit) for edit in fix.edits)
-    item = template_owner(wording.pod, wording.cluster.snapshot) if changes_template else None
-    if item is not None and item.allowing_recreation() != item:
+    workload = template_owner(wording.pod, wording.cluster.snapshot) if changes_template else None
+    # OpenKruise's policy InPlaceOnly forbids most changes of the template.
+    if workload is not None and workload.allowing_recreation() != workload:
         note = "also changes InPlaceOnly to InPlaceIfPossible, so that pods can be recreated"
         yield Row(Label.NOTE, note)
 
 
 def _with_group_harm(fix: Fix, wording: Wording) -> Fix:
-    """Add a row if the fix deletes the pod, and that stops others of its group."""
+    """Add a Harm row if the fix deletes the pod, and that stops others, as in a LeaderWorkerSet."""
     key = wording.pod.key
     deletes = any(
         step.command and key in step.deleted_pods and not step.may_be_gone for step in fix.steps
@@ -206,74 +245,100 @@ def _with_group_harm(fix: Fix, wording: Wording) -> Fix:
     return fix.with_rows(Row(Label.HARM, f"deleting the pod {clause}")) if clause else fix
 
 
-def _places(fix: Fix, wording: Wording) -> list[Lasting]:
-    """Return the fix's steps, each with the place where it lasts."""
-    places = list[Lasting]()
-    in_resource = list[Edit]()
+def _make_steps_lasting(fix: Fix, wording: Wording) -> list[Lasting]:
+    """Return the fix's steps, each with advice on where to make it so that no tool reverts it.
+
+    That may be a Helm release, or the custom resource of an operator. A step has an `owner` if it
+    is made in such a custom resource.
+    """
+    lasting_steps: list[Lasting] = []
+    custom_resource_edits: list[Edit] = []
     for step in fix.steps:
-        places.append(make_lasting(step, wording, in_resource))
-        if step.edit is not None and places[-1].step.owner:
-            in_resource.append(step.edit)
-        elif step.deleted_pods and places[-1].step.deployed_by and not places[-1].step.command:
-            places.append(
-                Lasting(RecreatePods(step.deleted_pods).step(wording.pod, wording.cluster))
-            )
-    if all(place.step.command for place in places if place.step.owner):
-        return with_deletion(places, in_resource, wording) if in_resource else places
-    # Without the whole change of the resource, a deleted pod would come back as it is.
+        lasting = make_lasting(step, wording, custom_resource_edits)
+        lasting_steps.append(lasting)
+        if step.edit is not None and lasting.step.owner:
+            custom_resource_edits.append(step.edit)
+        elif step.deleted_pods and lasting.step.deployed_by and not lasting.step.command:
+            # The step has lost its command, which also deleted pods. That becomes its own step.
+            deletion = RecreatePods(step.deleted_pods).step(wording.pod, wording.cluster)
+            lasting_steps.append(Lasting(deletion))
+    if all(lasting.step.command for lasting in lasting_steps if lasting.step.owner):
+        if custom_resource_edits:
+            return with_deletion(lasting_steps, custom_resource_edits, wording)
+        return lasting_steps
+    # Part of the custom resource's change has no command. With only the rest of it, a deleted pod
+    # would come back with the same problem, so neither that rest nor the deletion gets a command.
     return [
-        replace(place, step=replace(place.step, command=""))
-        if place.step.owner or place.step.code == RecreatePods.code
-        else place
-        for place in places
+        replace(lasting, step=replace(lasting.step, command=""))
+        if lasting.step.owner or lasting.step.code == RecreatePods.code
+        else lasting
+        for lasting in lasting_steps
     ]
 
 
-def _action(fix: Fix, wording: Wording) -> tuple[str, tuple[Row, ...]]:
-    """Return the line of action, and a row for the provisos that do not belong to all of it."""
-    edits = fix.edits[len(fix.advice.edits) if fix.advice else 0 :]
-    clauses = [*([fix.advice.action] if fix.advice else []), *_clauses(edits, wording)]
+def _describe_action(fix: Fix, wording: Wording) -> tuple[str, tuple[Row, ...]]:
+    """Return the sentence that tells the user what to do, and notes on what does not fit in it."""
+    edits = fix.edits
+    clauses = []
+    if fix.advice:
+        # The fix's first edits carry out a manual step, whose own words describe them.
+        edits = edits[len(fix.advice.edits) :]
+        clauses.append(fix.advice.action)
+    clauses.extend(_edit_clauses(edits, wording))
+
+    # A proviso is a condition that only the user can judge, such as "if the app can do with that".
     provisos = list(dict.fromkeys(filter(None, (edit.open_proviso(wording) for edit in edits))))
-    notes = (Row(Label.NOTE, f"only {', and '.join(provisos)}"),) if provisos else ()
+    notes = []
     if len(clauses) == len(provisos) == 1:
         clauses = [f"{clauses[0]}, {provisos[0]}"]
-        notes = ()
-    afterwards = list(dict.fromkeys(recreations(fix.steps, wording)))
-    if afterwards and clauses[1:]:  # the line is long enough
-        afterwards, notes = [], (*notes, Row(Label.NOTE, f"you must also {join_all(afterwards)}"))
-    *first, last = dict.fromkeys((*clauses, *afterwards))
-    return capitalized(f"{', '.join(first)}, and {last}" if first else last), notes
+    elif provisos:
+        notes.append(Row(Label.NOTE, f"only {', and '.join(provisos)}"))
+
+    follow_ups = list(dict.fromkeys(recreations(fix.steps, wording)))
+    if follow_ups and len(clauses) > 1:  # The sentence is long enough already.
+        notes.append(Row(Label.NOTE, f"you must also {join_all(follow_ups)}"))
+    else:
+        clauses.extend(follow_ups)
+    *first_clauses, last_clause = dict.fromkeys(clauses)
+    sentence = f"{', '.join(first_clauses)}, and {last_clause}" if first_clauses else last_clause
+    return capitalized(sentence), tuple(notes)
 
 
-def _clauses(edits: Edits, wording: Wording) -> Iterator[str]:
-    """Yield a clause for each edit, or one for several edits of a kind."""
+def _edit_clauses(edits: Edits, wording: Wording) -> Iterator[str]:
+    """Yield a clause for each edit, or a joint one for all edits of a class that has one."""
     for edit in edits:
         first, *others = (other for other in edits if type(other) is type(edit))
-        if not (others and (together := first.describe_with(others, wording))):
+        joint_clause = first.describe_with(others, wording) if others else ""
+        if not joint_clause:
             yield edit.describe(wording)
         elif edit is first:
-            yield together
+            yield joint_clause
 
 
-def _of_manual(fix: Fix, step: ManualStep, wording: Wording) -> Fix:
-    """Describe a manual step. For a change of the template, add its dip and where it lasts."""
+def _describe_manual_step(fix: Fix, step: ManualStep, wording: Wording) -> Fix:
+    """Return a fix that is one manual step, which cannot be simulated, with its action and rows.
+
+    If the step changes the pod template, the rows say what the restart costs, and where to make it.
+    """
     if not step.in_template:
         return fix.with_description(step.action, (*step.untested_rows, *step.diff_rows))
     restart = restart_of(fix.edits, wording)
-    place = template_source(step, wording)
-    steps = (place.step,) if place.step.owner else fix.steps
+    lasting = template_source(step, wording)
+    steps = (lasting.step,) if lasting.step.owner else fix.steps
     fix = replace(fix, steps=steps)
-    rows = *step.untested_rows, *_restart_rows(fix, restart), *place.rows
-    if place.step.command and place.step.owner:  # it patches an operator's resource instead
+    rows = *step.untested_rows, *_restart_rows(fix, restart), *lasting.rows
+    if lasting.step.command and lasting.step.owner:
+        # The command patches an operator's custom resource, so a diff of the template is no help.
         return replace(fix, diffs=()).with_description(step.action, rows)
     return fix.with_description(step.action, (*rows, *step.diff_rows))
 
 
 def _warning(fix: Fix, wording: Wording) -> str:
+    """Return the sentence "Do not ..." for a harmful fix; empty if none of its edits has one."""
     return next(filter(None, (edit.warning(wording, fix.harm) for edit in fix.edits)), "")
 
 
-# Effects
+# The rows on what a fix achieves, and on what it costs.
 
 
 def _effect_rows(fix: Fix, wording: Wording, restart: RestartPrice) -> Iterator[Row]:
@@ -287,22 +352,26 @@ def _effect_rows(fix: Fix, wording: Wording, restart: RestartPrice) -> Iterator[
         yield from outcome_rows(fix.outcome, wording, RolloutAfterFix.BACK)
     else:
         rollout = RolloutAfterFix.NEW if restart.starts_rollout else RolloutAfterFix.RUNNING
-        yield from outcome_rows(fix.outcome, wording, rollout, _where(fix))
-        spares = wording.baseline and wording.baseline.victims and not fix.outcome.harm.most
-        if spares and AddNode.code in fix.codes and not wording.new:
+        yield from outcome_rows(fix.outcome, wording, rollout, _name_new_place(fix))
+        # The baseline is the outcome without the fix.
+        avoids_evictions = (
+            wording.baseline and wording.baseline.victims and not fix.outcome.harm.most
+        )
+        if avoids_evictions and AddNode.code in fix.codes and not wording.new:
             yield Row(Label.UNSURE, "until the new nodes are Ready, the evictions may still happen")
 
 
-def _where(fix: Fix) -> str:
-    """Name the nodes that the pod then fits; empty if the instruction has said that."""
+def _name_new_place(fix: Fix) -> str:
+    """Name the nodes that the pod gets with the fix; empty if the fix only adds those nodes."""
     nodes = fix.nodes or (fix.outcome.nodes[:1] if fix.outcome else ())
     if not nodes or all(isinstance(edit, AddNode) for edit in fix.edits):
         return ""
-    return best_names(["the new node" if is_new_node(n) else n for n in nodes], fix.other_nodes)
+    names = ["the new node" if is_new_node(name) else name for name in nodes]
+    return best_names(names, fix.other_nodes)
 
 
 def _unsimulated_rows(fix: Fix, wording: Wording) -> Iterator[Row]:
-    """Yield what is known of a fix without an outcome, from the replay of one pod."""
+    """Yield what is known of a fix that was not simulated, and at most replayed for one pod."""
     if fix.is_for_second_cause:
         yield not_simulated("removes the pod's second obstacle")
     elif fix.replayed and fix.nodes:
@@ -321,7 +390,8 @@ def _unsimulated_rows(fix: Fix, wording: Wording) -> Iterator[Row]:
 
 
 def _restart_rows(fix: Fix, restart: RestartPrice) -> Iterator[Row]:
+    """Yield the fix's temporary drops in Ready pods, or else that it starts a rollout."""
     yield from (dip.row for dip in fix.dips)
-    is_said = any(isinstance(edit, RestartElsewhere) for edit in fix.edits)
-    if restart.starts_rollout and not (fix.dips or is_said):
+    is_restart_itself = any(isinstance(edit, RestartElsewhere) for edit in fix.edits)
+    if restart.starts_rollout and not (fix.dips or is_restart_itself):
         yield Row(Label.HARM, "starts a rollout, which replaces its running pods")

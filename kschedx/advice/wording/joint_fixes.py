@@ -1,4 +1,9 @@
-"""The words of one fix that makes the same edit in several workloads."""
+"""Merges the texts of the same fix for several workloads into one fix.
+
+If a change gives web, api and worker the same problem, the user gets one fix that ends with ", and
+likewise in api and worker". It has the commands of all three. Of its labelled rows, such as Result
+and Harm, those that say the same about each workload become one row.
+"""
 
 from collections.abc import Sequence
 
@@ -9,17 +14,20 @@ from kschedx.diagnosis.rows.row import Label, Row, result_row
 
 
 def with_result_row(fix: Fix, result: str) -> Fix:
-    """Return the fix with what its simulation has shown for all workloads, and not the first."""
+    """Return the fix with `result`, which is about all workloads, as its only Result row."""
     rows = (row for row in fix.notes if row.label is not Label.RESULT)
     return replace(fix, notes=(result_row(result), *rows))
 
 
 def with_parts(fix: Fix, parts: Sequence[Fix], names: Sequence[str]) -> Fix:
-    """Return the fix with the steps, diffs and harm of its `parts` for the workloads in `names`."""
+    """Return the fix together with `parts`, the same fix for the other workloads in `names`.
+
+    The fix gets their steps, their diffs, and all their rows but the Result rows.
+    """
     if not parts:
         return fix
     rows = (row for part in parts for row in part.notes if row.label is not Label.RESULT)
-    notes = _with_shared_lines(list(dict.fromkeys((*fix.notes, *rows))))
+    notes = _merge_equal_statements(list(dict.fromkeys((*fix.notes, *rows))))
     return replace(
         fix,
         title=f"{fix.action}, and likewise in {join_few_names(names)}",
@@ -29,19 +37,21 @@ def with_parts(fix: Fix, parts: Sequence[Fix], names: Sequence[str]) -> Fix:
     )
 
 
-def _with_shared_lines(rows: Sequence[Row]) -> list[Row]:
-    """Return the rows with one line for the workloads of which they say the same."""
-    workloads: dict[str, list[str]] = {}
+def _merge_equal_statements(rows: Sequence[Row]) -> list[Row]:
+    """Return the rows, with those merged that say the same about different workloads."""
+    # `of_workload` splits a row into a workload's name, and words that can follow several names.
+    names_by_statement: dict[str, list[str]] = {}
     for row in rows:
         if row.of_workload and not row.is_detail:
-            name, words = row.of_workload
-            workloads.setdefault(words, []).append(name)
-    shared = []
+            name, statement = row.of_workload
+            names_by_statement.setdefault(statement, []).append(name)
+    merged = []
     for row in rows:
         if row.of_workload and not row.is_detail:
-            words = row.of_workload[1]
-            if len(workloads[words]) > 1:
-                shared.append(Row(row.label, f"{join_all(workloads[words])} {words}"))
+            _, statement = row.of_workload
+            names = names_by_statement[statement]
+            if len(names) > 1:
+                merged.append(Row(row.label, f"{join_all(names)} {statement}"))
                 continue
-        shared.append(row)
-    return list(dict.fromkeys(shared))
+        merged.append(row)
+    return list(dict.fromkeys(merged))

@@ -1,7 +1,13 @@
-"""The Result and Harm rows of an Outcome. No other code says what a fix achieves."""
+"""Writes the Result, Harm and Unsure rows that tell the user what a simulated fix achieves.
+
+An example is "Result: the rollout completes, with all 3 pods scheduled". The `Outcome` is the
+result of the simulation, in the worst order of events, and `outcome.best` is that in the best
+order. `wording.baseline` is the outcome without the fix, so that harm which happens anyway is not
+blamed on the fix.
+"""
 
 import enum
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 
 from kschedx.advice.edits.edit import Wording
 from kschedx.base.words import format_count, inflect, join_names, noun_and_names
@@ -25,9 +31,8 @@ from kschedx.diagnosis.rows.outcomes import (
 )
 from kschedx.diagnosis.rows.row import Label, Row, not_simulated, result_row
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.references import ObjectName
 from kschedx.replay.simulate.effect import worse_than
-from kschedx.replay.simulate.outcome import DrainEndState, Outcome, StopCode
+from kschedx.replay.simulate.outcome import DrainEndState, Outcome, Stop, StopCode
 
 
 class RolloutAfterFix(enum.Enum):
@@ -59,8 +64,12 @@ def outcome_rows(
 
 
 def recreation_rows(outcome: Outcome, wording: Wording, *, is_pod: bool) -> Iterator[Row]:
-    """Yield the rows for deleting an object, so that the API server accepts its new manifest."""
-    if is_pod or (outcome.reaches_goal and not outcome.not_checked):  # only controllers have goals
+    """Yield the rows for deleting an object, so that the API server accepts its new manifest.
+
+    `is_pod` says that the object is a bare pod, and not a workload.
+    """
+    # `reaches_goal` has a meaning only for a workload with a controller.
+    if is_pod or (outcome.reaches_goal and not outcome.not_checked):
         pods = "pod becomes" if is_pod else "pods become"
         yield result_row(f"the manifest is accepted, and the {pods} Ready")
         yield from eviction_rows(outcome, wording)
@@ -71,18 +80,19 @@ def recreation_rows(outcome: Outcome, wording: Wording, *, is_pod: bool) -> Iter
 def _result_rows(
     outcome: Outcome, wording: Wording, rollout: RolloutAfterFix, where: str
 ) -> Iterator[Row]:
+    """Yield the Result rows. If success depends on the order of events, they give the best case."""
     shown = outcome.best if outcome.may_fail else outcome
-    added = growth(shown)
-    text = _achievement(shown, wording, rollout, "" if added else where)
+    scale_up = growth(shown)  # Words such as "Karpenter adds 2 nodes", or empty.
+    text = _describe_achievement(shown, wording, rollout, "" if scale_up else where)
     if wording.baseline and wording.baseline.victims and not outcome.harm.most:
         text += ", without an eviction"
-    if added:
-        text = f"{added}, and {text}"
+    if scale_up:
+        text = f"{scale_up}, and {text}"
     if outcome.may_fail:
         yield result_row(f"at best, {text}")
         yield Row(Label.UNSURE, why_uncertain(outcome, wording))
-    elif rest := what_stops_the_rest(outcome, wording):
-        yield result_row(f"{text}: {rest}")
+    elif obstacle := what_stops_the_rest(outcome, wording):
+        yield result_row(f"{text}: {obstacle}")
     else:
         yield result_row(text)
     # A nominated pod gets its node with or without the fix.
@@ -93,31 +103,29 @@ def _result_rows(
         yield Row(Label.RESULT, f"also schedules {pods}", is_replayed=True)
 
 
-def _achievement(outcome: Outcome, wording: Wording, rollout: RolloutAfterFix, where: str) -> str:
+def _describe_achievement(
+    outcome: Outcome, wording: Wording, rollout: RolloutAfterFix, where: str
+) -> str:
+    """Return how far the rollout gets if there is one, or else how many pods are scheduled."""
     stop = outcome.stop
-    rolls = outcome.replaces_pods or rollout is RolloutAfterFix.BACK
-    if rolls and stop is None:
+    has_rollout = outcome.replaces_pods or rollout is RolloutAfterFix.BACK
+    if has_rollout and stop is None:
         pods = inflect(outcome.wanted, "its pod", f"{both_or_all(outcome.wanted)} pods")
         scheduled = f", with {pods} scheduled" if outcome.waiting and outcome.wanted else ""
         return f"{rollout.value} completes{scheduled}"
-    if rolls and stop is not None and not (outcome.reaches_goal and outcome.waiting):
-        if stop.code is StopCode.HELD:
-            return f"{rollout.value} is held, as {stop.reason}"
-        if (
-            stop.code is StopCode.NOT_READY
-            and rollout is RolloutAfterFix.BACK
-            and not outcome.ready
-        ):
-            return "it does not help: the pods of that revision are not Ready either"
-        return f"{rollout.value} stops with {outcome.ready} of {outcome.wanted} new pods Ready"
-    if outcome.reaches_goal and outcome.waiting and _are_missing(wording):
+    # `outcome.waiting` is the number of pods that had no node before the fix, or were not created.
+    places_all_waiting = outcome.reaches_goal and outcome.waiting
+    if has_rollout and stop is not None and not places_all_waiting:
+        return _describe_stopped_rollout(outcome, stop, rollout)
+    if places_all_waiting and _pods_were_not_created(wording):
         pods = inflect(
             outcome.waiting,
             "the missing pod is",
             f"{both_or_all(outcome.waiting)} missing pods are",
         )
         return f"{pods} created and scheduled"
-    if outcome.placed < outcome.waiting or not (outcome.reaches_goal or outcome.waiting):
+    falls_short = outcome.placed < outcome.waiting or not (outcome.reaches_goal or outcome.waiting)
+    if falls_short:
         return scheduled_pods(outcome) if outcome.best.placed else "this alone is not enough"
     if outcome.waiting > 1:
         return scheduled_pods(outcome)
@@ -126,8 +134,16 @@ def _achievement(outcome: Outcome, wording: Wording, rollout: RolloutAfterFix, w
     return f"the pod is scheduled on {where}" if where else "the pod is scheduled"
 
 
-def _are_missing(wording: Wording) -> bool:
-    """Return whether the pods that the workload lacks have not been created."""
+def _describe_stopped_rollout(outcome: Outcome, stop: Stop, rollout: RolloutAfterFix) -> str:
+    if stop.code is StopCode.HELD:  # A setting such as a partition stops it on purpose.
+        return f"{rollout.value} is held, as {stop.reason}"
+    if stop.code is StopCode.NOT_READY and rollout is RolloutAfterFix.BACK and not outcome.ready:
+        return "it does not help: the pods of that revision are not Ready either"
+    return f"{rollout.value} stops with {outcome.ready} of {outcome.wanted} new pods Ready"
+
+
+def _pods_were_not_created(wording: Wording) -> bool:
+    """Return whether the pods that the workload lacks do not exist, instead of being Pending."""
     stop = wording.baseline.stop if wording.baseline else None
     if stop is not None and stop.code is StopCode.REFUSED:
         return True
@@ -135,25 +151,27 @@ def _are_missing(wording: Wording) -> bool:
 
 
 def _harm_rows(outcome: Outcome, wording: Wording) -> Iterator[Row]:
-    if dip := Dip.of(outcome, wording, wording.baseline):
+    """Yield the fix's costs: fewer Ready pods, evictions, Pending pods and stuck rollouts."""
+    baseline = wording.baseline
+    if dip := Dip.of(outcome, wording, baseline):
         yield dip.row
-    if (
-        outcome.victims
-        and wording.baseline
-        and wording.baseline.harm.figures == outcome.harm.figures
-    ):
+    if outcome.victims and baseline and baseline.harm.figures == outcome.harm.figures:
         yield Row(Label.NOTE, f"still {all_victims(outcome, wording)}, as without this fix")
     else:
         yield from eviction_rows(outcome, wording)
-    anyway = wording.baseline.displaced if wording.baseline else ()
-    if len(outcome.displaced) > max(outcome.harm.most_pending, len(anyway)):
+    # Other pods that stay Pending get a row only if neither the evictions nor the baseline have as
+    # many.
+    displaced_anyway = baseline.displaced if baseline else ()
+    if len(outcome.displaced) > max(outcome.harm.most_pending, len(displaced_anyway)):
         yield Row(Label.HARM, f"leaves {wording.pods(outcome.displaced)} Pending", is_replayed=True)
     for stuck in outcome.stuck_neighbours:
         name = describe_workloads([stuck.workload], wording)
         verb = "gets" if stuck.is_certain else "may get"
-        ready = f"{stuck.ready} of {format_count(stuck.wanted, 'pod')} Ready"
-        why = describe_stop(stuck.stop, "a new pod")
-        yield harm_row(f"the rollout of {name} {verb} stuck with {ready}: {why}")
+        wanted = format_count(stuck.wanted, "pod")
+        reason = describe_stop(stuck.stop, "a new pod")
+        yield harm_row(
+            f"the rollout of {name} {verb} stuck with {stuck.ready} of {wanted} Ready: {reason}"
+        )
 
 
 # The rows on the result of a fix for a drain or a node upgrade, and on the harm that it adds.
@@ -162,54 +180,74 @@ def _harm_rows(outcome: Outcome, wording: Wording) -> Iterator[Row]:
 def drain_rows(outcome: Outcome, end_state: DrainEndState, wording: Wording) -> Iterator[Row]:
     """Yield how a drain ends with a fix, and the harm that the fix adds."""
     baseline = wording.baseline or outcome
-    anyway = baseline.drain or end_state
-    if anyway.completes:
+    without_fix = baseline.drain or end_state
+    if without_fix.completes:
         yield result_row("no evicted pod stays Pending")
     else:
-        yield result_row(f"the {'drain' if anyway.cordoned else 'upgrade'} completes")
+        # A drain leaves its nodes cordoned, and an upgrade leaves none.
+        yield result_row(f"the {'drain' if without_fix.cordoned else 'upgrade'} completes")
     if others := outcome.others_placed:
         yield Row(Label.RESULT, f"also schedules {wording.pods(others)}", is_replayed=True)
-    added = worse_than(end_state.effects, anyway.effects)
-    yield from lost_claim_rows(end_state, anyway)
-    yield from loss_rows(added, wording, suffix=_while_cordoned(end_state))
-    short = {each.workload for each in end_state.effects if each.is_short}
-    waiting = [e.workload for e in end_state.workloads if e.pending and e.workload not in short]
-    yield from _pending_rows(waiting, end_state, wording)
-    if same := [e for e in end_state.effects if e.is_harmed and e.unplaced and e not in added]:
-        names = describe_workloads([each.workload for each in same], wording)
+
+    # An effect is what happens to the Ready pods of one workload.
+    worse_effects = worse_than(end_state.effects, without_fix.effects)
+    yield from lost_claim_rows(end_state, without_fix)
+    yield from loss_rows(worse_effects, wording, suffix=_while_cordoned(end_state))
+    yield from _pending_rows(end_state, wording)
+    still_short = [
+        effect.workload
+        for effect in end_state.effects
+        if effect.is_harmed and effect.unplaced and effect not in worse_effects
+    ]
+    if still_short:
+        names = describe_workloads(still_short, wording)
         yield harm_row(f"evicted pods of {names} still stay Pending")
-    # Any drain lowers Ready pods for a moment. It is a fix's price only for one that a budget kept.
-    kept = {each.owner for each in anyway.effects if not each.dips}
-    if dip := dip_clause([each for each in added if each.owner in kept]):
+    # Any drain lowers the number of Ready pods for a moment. That is the price of the fix only for
+    # a workload whose budget has prevented it without the fix.
+    spared_owners = {effect.owner for effect in without_fix.effects if not effect.dips}
+    if dip := dip_clause([effect for effect in worse_effects if effect.owner in spared_owners]):
         yield harm_row(dip)
-    yield from lost_data_rows(end_state, wording, anyway)
-    yield from doubt_rows(added)
-    breaks_more = set(outcome.broken_budgets) - set(baseline.broken_budgets)
-    suffer_more = {each.workload for each in added if each.goes_down}
-    preempts_them = any(each.workload in suffer_more for each in outcome.preempted)
-    if breaks_more or preempts_them or set(outcome.victims) - set(baseline.victims):
+    yield from lost_data_rows(end_state, wording, without_fix)
+    yield from doubt_rows(worse_effects)
+
+    # Preemptions are listed only if they do more harm than without the fix.
+    newly_broken_budgets = set(outcome.broken_budgets) - set(baseline.broken_budgets)
+    going_down = {effect.workload for effect in worse_effects if effect.goes_down}
+    causes_outage = any(evictions.workload in going_down for evictions in outcome.preempted)
+    if newly_broken_budgets or causes_outage or set(outcome.victims) - set(baseline.victims):
         yield from eviction_rows(outcome, wording, with_fates=False)
     if outcome.assumptions:
         yield Row(Label.UNSURE, f"assumes that {join_names(outcome.assumptions)}")
 
 
-def _pending_rows(
-    waiting: Sequence[ObjectName], end_state: DrainEndState, wording: Wording
-) -> Iterator[Row]:
-    """Yield the workloads that keep their Ready pods, but have a Pending one in the end."""
-    stays = f"stays Pending{_while_cordoned(end_state)}"
-    tied = {claim: owner for owner, claim in end_state.tied_claims if owner in waiting}
-    if tied:
-        names = describe_workloads(list(dict.fromkeys(tied.values())), wording)
-        volumes = f"{inflect(len(tied), 'volume', 'volumes')} of {noun_and_names('claim', [*tied])}"
+def _pending_rows(end_state: DrainEndState, wording: Wording) -> Iterator[Row]:
+    """Yield rows on the workloads that keep their Ready pods, but have a Pending one in the end."""
+    short_workloads = {effect.workload for effect in end_state.effects if effect.is_short}
+    workloads = [
+        outcome.workload
+        for outcome in end_state.workloads
+        if outcome.pending and outcome.workload not in short_workloads
+    ]
+    suffix = _while_cordoned(end_state)
+    # A claim is tied if its local volume keeps the replacement of a pod Pending.
+    workload_by_claim = {
+        claim: workload for workload, claim in end_state.tied_claims if workload in workloads
+    }
+    if workload_by_claim:
+        names = describe_workloads(list(dict.fromkeys(workload_by_claim.values())), wording)
+        volumes = inflect(len(workload_by_claim), "volume", "volumes")
+        claims = noun_and_names("claim", list(workload_by_claim))
         yield harm_row(
-            f"the replacement of the old pod of {names} {stays}: it needs the local {volumes}"
+            f"the replacement of the old pod of {names} stays Pending{suffix}: "
+            f"it needs the local {volumes} of {claims}"
         )
-    if others := [each for each in waiting if each not in tied.values()]:
-        yield harm_row(f"a new pod of {describe_workloads(others, wording)} {stays}")
+    if others := [workload for workload in workloads if workload not in workload_by_claim.values()]:
+        names = describe_workloads(others, wording)
+        yield harm_row(f"a new pod of {names} stays Pending{suffix}")
 
 
 def _while_cordoned(end_state: DrainEndState) -> str:
+    """Return words such as " while n1 is cordoned"; empty if no node stays cordoned."""
     if not (cordoned := end_state.cordoned):
         return ""
     return f" while {inflect(len(cordoned), f'{cordoned[0]} is', 'the nodes are')} cordoned"

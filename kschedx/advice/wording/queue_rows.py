@@ -1,4 +1,9 @@
-"""The Result and Harm rows of an Outcome in Kueue."""
+"""Writes the Result and Harm rows of a fix for a job that waits for Kueue.
+
+An example is "Result: Kueue admits it, and the pods fit the nodes", in which "it" is the job. The
+`Outcome` says how far the job gets in a replay with the fix, and its `QueueEndState` has the part
+that concerns Kueue.
+"""
 
 from collections.abc import Iterator
 
@@ -13,7 +18,8 @@ def queue_rows(outcome: Outcome, end_state: QueueEndState) -> Iterator[Row]:
         yield not_simulated("this obstacle is gone, and others may remain")
         yield Row(Label.UNSURE, outcome.not_checked)
     else:
-        yield result_row(_achievement(outcome, end_state))
+        yield result_row(_describe_achievement(outcome, end_state))
+    # `rescue` says what may still get a node for a pod that fits none: an autoscaler or preemption.
     if end_state.rescue:
         yield Row(
             Label.HARM if end_state.preempts else Label.RESULT, end_state.rescue, is_replayed=True
@@ -22,19 +28,21 @@ def queue_rows(outcome: Outcome, end_state: QueueEndState) -> Iterator[Row]:
         yield Row(Label.HARM, f"evicts {join_few_names(end_state.evicted)}", is_replayed=True)
 
 
-def _achievement(outcome: Outcome, end_state: QueueEndState) -> str:
+def _describe_achievement(outcome: Outcome, end_state: QueueEndState) -> str:
+    """Return whether the job gets quota and, as far as that was checked, whether it gets nodes."""
     obstacle = outcome.stop.reason if outcome.stop else ""
     if end_state.stage is AdmissionStage.WAITS:
         return f"it still waits: {obstacle}"
     if obstacle:
-        return f"{_admission(outcome, end_state)}, but {obstacle}"
+        return f"{_describe_admission(outcome, end_state)}, but {obstacle}"
     if end_state.nodes_checked:
         fit = inflect(end_state.admitted, "the pod fits a node", "the pods fit the nodes")
-        return f"{_admission(outcome, end_state)}, and {fit}"
-    return _admission(outcome, end_state)
+        return f"{_describe_admission(outcome, end_state)}, and {fit}"
+    return _describe_admission(outcome, end_state)
 
 
-def _admission(outcome: Outcome, end_state: QueueEndState) -> str:
+def _describe_admission(outcome: Outcome, end_state: QueueEndState) -> str:
+    """Return words such as "Kueue admits it", for a job that gets quota for some or all pods."""
     if end_state.stage is AdmissionStage.ADMISSIBLE:
         return "the queue can admit it"
     verb = "admits" if end_state.stage is AdmissionStage.ADMITTED else "reserves quota for"

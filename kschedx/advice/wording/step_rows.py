@@ -1,4 +1,9 @@
-"""The rows on how a fix's steps are made: where in git, and what must be recreated for them."""
+"""Writes the rows and diffs that tell the user what else it takes to make a fix's steps.
+
+A step is the instruction for one change, and its `target` is the object to change. For example, the
+pod template of a Job is immutable, so its step gets a row that the Job must be recreated. A
+`Lasting` is a step with advice on where to make it, so that no tool such as Helm reverts it.
+"""
 
 from collections.abc import Iterator, Sequence
 from itertools import accumulate
@@ -20,54 +25,57 @@ from kschedx.model.cluster.ownership import pod_owner_kind, written_spec
 from kschedx.model.cluster.references import ObjectIdentity
 from kschedx.model.snapshot.kinds import POD_SPEC_PATHS, WORKLOADS_BY_NAME
 
-_RECREATED: Final = {
+_WHAT_TO_RECREATE: Final = {
     "Pod": "the pod",
     "ResourceClaim": "the claim",
     "ResourceClaimTemplate": "the claim template and the pod",
 }
 """What the user must recreate to change an immutable field of each kind, if that loses nothing."""
-_JOBS: Final = ("Job", "Job.batch.volcano.sh", "CronJob")
+_JOB_KINDS: Final = ("Job", "Job.batch.volcano.sh", "CronJob")
 
 
 def recreations(steps: Sequence[Step], wording: Wording) -> Iterator[str]:
-    """Yield clauses such as "recreate the pod" for the line of action."""
+    """Yield clauses such as "recreate the pod", for the sentence that says what to do."""
     for step in steps:
-        if step.target and step.target.kind in _RECREATED and _exists(step, wording):
-            yield f"recreate {_RECREATED[step.target.kind]}"
+        if step.target and step.target.kind in _WHAT_TO_RECREATE and _target_exists(step, wording):
+            yield f"recreate {_WHAT_TO_RECREATE[step.target.kind]}"
 
 
-def _exists(step: Step, wording: Wording) -> bool:
-    """Return whether the step changes an object of the user's that has been created already."""
+def _target_exists(step: Step, wording: Wording) -> bool:
+    """Return whether the step changes an object that exists already, and that no operator owns."""
     is_planned = wording.new and step.target is not None and step.target.kind in POD_SPEC_PATHS
     return not (is_planned or step.owner)
 
 
-def place_rows(places: Sequence[Lasting], wording: Wording) -> Iterator[Row]:
-    """Yield what the steps entail, apart from where they last."""
-    for place in places:
-        yield from (row for row in place.rows if row.label is not Label.IN_GIT)
-        yield from _follow_up_rows(place.step, wording)
-    deletes = any(place.step.code == RecreatePods.code for place in places)
-    if any(place.may_keep_pod for place in places) and not deletes:
+def place_rows(lasting_steps: Sequence[Lasting], wording: Wording) -> Iterator[Row]:
+    """Yield what the steps entail. The "In git" rows that name a step's owner are left out."""
+    for lasting in lasting_steps:
+        yield from (row for row in lasting.rows if row.label is not Label.IN_GIT)
+        yield from _follow_up_rows(lasting.step, wording)
+    deletes_pod = any(lasting.step.code == RecreatePods.code for lasting in lasting_steps)
+    if any(lasting.may_keep_pod for lasting in lasting_steps) and not deletes_pod:
         yield Row(Label.NOTE, "afterwards, delete the pod if its operator does not replace it")
 
 
 def _follow_up_rows(step: Step, wording: Wording) -> Iterator[Row]:
+    """Yield what the user must do or know beyond the step's command, or in place of one."""
     target = step.target
     if step.code == RecreatePods.code and step.edit is None and not step.command:
         count = len(step.deleted_pods)
         pods = inflect(count, "the pod, which is", f"the {count} waiting pods, which are")
         yield Row(Label.NOTE, f"afterwards, delete {pods} not replaced automatically")
+    # A step has an `owner` if it is made in an operator's custom resource instead of its target.
     if target is None or target.kind in ("Node", KUBELET) or step.owner:
         return
-    name = _name(target, wording)
+    name = _describe_target(target, wording)
     if step.changes_claim_template:
         yield Row(Label.NOTE, _claim_template_note(step))
-    elif target.kind in _JOBS and _exists(step, wording):
+    elif target.kind in _JOB_KINDS and _target_exists(step, wording):
         yield Row(Label.HARM, _job_harm(step, target, name))
     elif step.command or step.patch or step.deployed_by or step.scaled_by:
-        return
+        return  # The command, a diff or another row already says how to make the change.
     elif target.kind in WORKLOADS_BY_NAME:
+        # There is no patch because the field is in the pod only, as when a webhook adds it.
         yield Row(Label.NOTE, f"not in the template of {name}: something else adds it to the pods")
     elif target.kind not in POD_SPEC_PATHS and not _shows_own_diff(step, wording):
         yield Row(Label.IN_GIT, f"change {name}")
@@ -78,6 +86,7 @@ def _shows_own_diff(step: Step, wording: Wording) -> bool:
 
 
 def _claim_template_note(step: Step) -> str:
+    """Return what it takes to change volumeClaimTemplates, which is immutable in a StatefulSet."""
     if step.command:
         return "recreates the StatefulSet with --cascade=orphan, which stops no running pod"
     return (
@@ -87,55 +96,72 @@ def _claim_template_note(step: Step) -> str:
 
 
 def _job_harm(step: Step, target: ObjectIdentity, name: str) -> str:
-    """Return what it costs that a Job is immutable. A command recreates none that has begun."""
+    """Return the cost of changing a Job or a CronJob, given that an existing Job is immutable."""
     if pod_owner_kind(target.kind).runs_on_schedule:
         return "its waiting Jobs must be deleted and a run started, as only new Jobs get the change"
-    if step.command:
+    if step.command:  # A step has a command only if recreating the Job loses no work.
         return f"deletes and recreates {name}, none of whose pods has started"
     return f"{name} must be deleted and recreated, so it loses any work that it has done"
 
 
-def _name(target: ObjectIdentity, wording: Wording) -> str:
-    return f"{target.kind} {wording.name(f'{target.namespace}/{target.name}'.removeprefix('/'))}"
+def _describe_target(target: ObjectIdentity, wording: Wording) -> str:
+    """Return words such as "Job train", with the namespace only if it is not the answer's."""
+    key = f"{target.namespace}/{target.name}".removeprefix("/")
+    return f"{target.kind} {wording.name(key)}"
 
 
 def diffs_by_owner(
-    places: Sequence[Lasting], wording: Wording
+    lasting_steps: Sequence[Lasting], wording: Wording
 ) -> dict[tuple[Row, ...], list[Diff]]:
-    """Return the steps' diffs under the rows that name their owner, those without one first."""
-    steps = [place.step for place in places]
-    found = dict[tuple[Row, ...], list[Diff]]({(): []})
-    for place in places:
-        diffs = found.setdefault(place.owner_rows, [])
-        diff = place.diff if place.step.owner else _diff(place.step.target, steps, wording)
-        diff = (
-            diff or _scaling_diff(place.step, wording) or _operator_field_diff(place.step, wording)
-        )
+    """Return the steps' diffs, keyed by the "In git" rows that say where to make them.
+
+    The first key is (), for the diffs of objects that no tool or operator manages.
+    """
+    steps = [lasting.step for lasting in lasting_steps]
+    by_owner: dict[tuple[Row, ...], list[Diff]] = {(): []}
+    for lasting in lasting_steps:
+        step = lasting.step
+        diffs = by_owner.setdefault(lasting.owner_rows, [])
+        diff = lasting.diff if step.owner else _diff_of_patches(step.target, steps, wording)
+        diff = diff or _scaling_diff(step, wording) or _operator_field_diff(step, wording)
         if diff is not None and diff not in diffs:
             diffs.append(diff)
-    return found
+    return by_owner
 
 
-def _diff(target: ObjectIdentity | None, steps: Sequence[Step], wording: Wording) -> Diff | None:
-    """Return the diff of all patches that the steps make to one object."""
+def _diff_of_patches(
+    target: ObjectIdentity | None, steps: Sequence[Step], wording: Wording
+) -> Diff | None:
+    """Return one diff for all patches that the steps make to an object; None if there is none."""
     patch = [operation for step in steps if step.target == target for operation in step.patch]
     if target is None or target.kind == KUBELET or not patch:
         return None
-    item = find_object(target, snapshot := wording.cluster.snapshot)
+    snapshot = wording.cluster.snapshot
+    item = find_object(target, snapshot)
     before = as_document(item) if item is not None else {}
-    if target.kind in POD_SPEC_PATHS and (item is None or target.kind in ("Pod", *_JOBS)):
+    if target.kind in POD_SPEC_PATHS and (item is None or target.kind in ("Pod", *_JOB_KINDS)):
+        # Such a patch is for the pod spec as a manifest has it, so that spec is wrapped in the
+        # fields that lead to it. No manifest has `priority`, which is computed from the class.
         source = recreatable(target, wording.pod, snapshot) or wording.pod
         before = as_document(replace(written_spec(source), priority=None))
         for field in reversed(POD_SPEC_PATHS[target.kind].split("/")[1:]):
             before = {field: before}
-    if item is not None and patched(before, patch) is None:  # a field that is not read
+    if item is not None and patched(before, patch) is None:
+        # The patch needs a field that kschedx does not read, so take the object as it was given.
         before = snapshot.original(item) or _with_parents(before, patch)
     after = patched(before, patch)
-    return None if after in (None, before) else diff_of(_name(target, wording), before, after)
+    return (
+        None
+        if after in (None, before)
+        else diff_of(_describe_target(target, wording), before, after)
+    )
 
 
 def _scaling_diff(step: Step, wording: Wording) -> Diff | None:
-    """Return the diff of a scaling that lost its command to the tool that deploys the workload."""
+    """Return the diff of a step that changes replicas and has no command; otherwise None.
+
+    Such a step has no command because the tool that deploys the workload would revert it.
+    """
     target = step.target
     replicas = step.edit.scales_to if step.edit else None
     if target is None or replicas is None or step.command or step.owner or step.scaled_by:
@@ -145,25 +171,34 @@ def _scaling_diff(step: Step, wording: Wording) -> Diff | None:
         return None
     before = as_document(item)
     after = as_document(item.with_replicas(replicas))
-    return diff_of(_name(target, wording), before, after)
+    return diff_of(_describe_target(target, wording), before, after)
 
 
 def _operator_field_diff(step: Step, wording: Wording) -> Diff | None:
-    """Return the diff of a custom resource's field, if no command sets it."""
-    if step.command or not isinstance(edit := step.edit, SetOperatorField):
+    """Return the diff of a step that sets a custom resource's field without a command, or None."""
+    edit = step.edit
+    if step.command or not isinstance(edit, SetOperatorField):
         return None
     target = edit.target
-    place = edit.group, target.kind, target.namespace, target.name
-    stored = wording.cluster.snapshot.custom_resource(*place)
-    before = stored.value(edit.path) if stored is not None else None
-    return field_diff(_name(target, wording), f"spec.{edit.path}", before, edit.value)
+    snapshot = wording.cluster.snapshot
+    resource = snapshot.custom_resource(edit.group, target.kind, target.namespace, target.name)
+    before = resource.value(edit.path) if resource is not None else None
+    return field_diff(_describe_target(target, wording), f"spec.{edit.path}", before, edit.value)
 
 
 def _with_parents(document: Any, patch: Sequence[Operation]) -> Any:
-    """Add the empty objects to which a patch adds fields. A snapshot file may lack them."""
-    for path in (operation["path"] for operation in patch if operation["op"] == "add"):
-        for parent in accumulate(path.split("/")[:-1], "{}/{}".format):
-            if patched(document, [{"op": "remove", "path": parent}]) is None:
-                added = [{"op": "add", "path": parent, "value": {}}]
-                document = (patched(document, added) if parent else None) or document
+    """Return the document with the empty objects to which a JSON patch adds fields.
+
+    A snapshot file may lack such objects.
+    """
+    for operation in patch:
+        if operation["op"] != "add":
+            continue
+        # For "/spec/a/b", the parents are "", "/spec" and "/spec/a".
+        for parent in accumulate(operation["path"].split("/")[:-1], "{}/{}".format):
+            # `patched` returns None if a path does not exist, so a removal tests for the parent.
+            is_missing = patched(document, [{"op": "remove", "path": parent}]) is None
+            if is_missing and parent:
+                add_parent = [{"op": "add", "path": parent, "value": {}}]
+                document = patched(document, add_parent) or document
     return document

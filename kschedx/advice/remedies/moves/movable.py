@@ -1,6 +1,8 @@
-"""Which running pods may be moved to make room, and what each move costs.
+"""Decides which running pods may be moved to make room for a Pending pod, and at what price.
 
-`PROTECTIONS` lists the reasons for which a pod stays. docs/preemption.md has them for users.
+To move a pod is to evict it from a cordoned node, so that its replacement runs elsewhere. The
+`Price` says how much that disturbs its workload, from harmless to downtime. `PROTECTIONS` lists
+the reasons for which a pod is never moved, and docs/preemption.md has them for users.
 """
 
 from collections.abc import Callable, Collection
@@ -36,9 +38,10 @@ from kschedx.model.snapshot.admission.admit import Admission
 
 
 class Movable(Record, dict=True):
-    """The rules for the pods that may be moved for one waiting pod."""
+    """Says which pods of a cluster may be moved for one waiting pod, and remembers the answers."""
 
     waiting: PodView
+    """The Pending pod that needs the room."""
     cluster: ClusterView
 
     def price(self, view: PodView) -> Price | None:
@@ -46,14 +49,14 @@ class Movable(Record, dict=True):
         if view.key not in self._prices:
             charge_work(Units.MOVE_PRICED)
             is_protected = any(protects(view, self) for protects in PROTECTIONS)
-            price = None if is_protected else self._price(view)
-            # No work or uptime of a more important pod is given up.
+            price = None if is_protected else self._price_of_move(view)
+            # A pod of higher priority than the waiting pod is moved only if that does it no harm.
             is_spared = view.priority > self.waiting.priority and price is not Price.HARMLESS
             self._prices[view.key] = None if is_spared else price
         return self._prices[view.key]
 
     def workload(self, key: str) -> object:
-        """Return a value that is the same for the pods of one workload."""
+        """Return a value that identifies the workload of the pod with this "namespace/name"."""
         return top_controller_key(self.cluster.snapshot.all(Pod)[key], self.cluster.snapshot)
 
     @cached_property
@@ -69,6 +72,7 @@ class Movable(Record, dict=True):
         return [budgets[key] for key in self._budget_index.of(view.pod)]
 
     def owner_of(self, view: PodView) -> Workload | None:
+        """Return the pod's direct controller, such as its ReplicaSet; None if none is known."""
         return next(iter(controller_chain(view.pod, self.cluster.snapshot)), None)
 
     @cached_property
@@ -76,20 +80,23 @@ class Movable(Record, dict=True):
         return {}
 
     def lost_if_evicted(self, owner: Workload) -> Collection[str]:
-        if (key := Owner.of(owner)) not in self._lost_by_owner:
-            self._lost_by_owner[key] = _not_replaced(owner, self.cluster)
+        """Return the keys of the workload's pods that would get no equal replacement."""
+        key = Owner.of(owner)
+        if key not in self._lost_by_owner:
+            self._lost_by_owner[key] = _find_irreplaceable_pods(owner, self.cluster)
         return self._lost_by_owner[key]
 
-    def _price(self, view: PodView) -> Price:
+    def _price_of_move(self, view: PodView) -> Price:
+        """Return the price of moving a pod that none of the `PROTECTIONS` keeps in place."""
         pod = view.pod
         kind = workload_kind(view.pod.metadata.controller)
         if kind.runs_to_completion:
             return Price.LOST_WORK
         if count_pods(pod, self.cluster).placed == 1:
             return Price.DOWNTIME
-        has_state = kind.has_ordinals or any(claim_name(pod, each) for each in pod.spec.volumes)
-        others_ready = count_pods(pod, self.cluster).ready > pod.ready
-        if has_state or not others_ready or operator_of_pod(pod, self.cluster.snapshot):
+        has_state = kind.has_ordinals or any(claim_name(pod, volume) for volume in pod.spec.volumes)
+        has_other_ready_pod = count_pods(pod, self.cluster).ready > int(pod.ready)
+        if has_state or not has_other_ready_pod or operator_of_pod(pod, self.cluster.snapshot):
             return Price.RESTART
         return Price.HARMLESS
 
@@ -104,6 +111,7 @@ def _is_terminating(view: PodView, _: Movable) -> bool:
 
 
 def _is_tied_to_its_node(view: PodView, movable: Movable) -> bool:
+    """Return whether the replacement would get the same node, as a DaemonSet's or by nodeName."""
     owner = movable.owner_of(view)
     return is_one_per_node(view.pod) or (owner is not None and bool(owner.template.spec.node_name))
 
@@ -113,6 +121,7 @@ def _uses_host_path(view: PodView, _: Movable) -> bool:
 
 
 def _asks_to_stay(view: PodView, movable: Movable) -> bool:
+    """Return whether an annotation such as `do-not-disrupt` or `safe-to-evict` protects the pod."""
     return asks_to_stay(view.pod, movable.cluster.calendar)
 
 
@@ -136,14 +145,16 @@ def _is_of_the_waiting_workload(view: PodView, movable: Movable) -> bool:
 
 
 def _stops_other_pods(view: PodView, movable: Movable) -> bool:
+    """Return whether the pod's deletion may stop others of its group, as in a LeaderWorkerSet."""
     return bool(group_clause([view.key], movable.cluster.snapshot))
 
 
 def _would_fail_its_job(view: PodView, movable: Movable) -> bool:
-    owners = owners_of(view.pod, movable.cluster.snapshot)
-    jobs = (each for each in owners if isinstance(each, Workload) and each.runs_to_completion)
-    job = next(jobs, None)
-    return job is not None and job.is_out_of_retries
+    """Return whether one more failed pod would exceed the backoffLimit of the pod's Job."""
+    for owner in owners_of(view.pod, movable.cluster.snapshot):
+        if isinstance(owner, Workload) and owner.runs_to_completion:
+            return owner.is_out_of_retries
+    return False
 
 
 def _would_not_come_back(view: PodView, movable: Movable) -> bool:
@@ -165,24 +176,26 @@ PROTECTIONS: Final[tuple[Callable[[PodView, Movable], bool], ...]] = (
     _would_fail_its_job,
     _would_not_come_back,
 )
-"""A pod stays if any of these holds. The slowest test comes last."""
+"""A pod is never moved if any of these functions returns True. The slowest one comes last."""
 
 
-def _not_replaced(owner: Workload, cluster: ClusterView) -> Collection[str]:
-    """Return the workload's pods that would not come back as they are after an eviction.
+def _find_irreplaceable_pods(owner: Workload, cluster: ClusterView) -> Collection[str]:
+    """Return the keys of the workload's pods that would not come back unchanged after an eviction.
 
-    Their StatefulSet has a newer revision or waits for another pod, or the API server would refuse
-    the replacement.
+    That is all pods if the API server would refuse a replacement, or if a StatefulSet that creates
+    its pods in order waits for one to become Ready. Otherwise it is the pods of an older revision.
     """
     snapshot = cluster.snapshot
     pods = pods_of(snapshot, owner)
     waits_in_order = owner.creates_pods_in_order and not all(pod.reports_ready for pod in pods)
     admission = Admission(snapshot, Release())
-    # The evicted pod's share of a quota becomes free, so only an exceeded quota refuses it.
-    quotas = next_quota_refusals(owner, pods, admission) if snapshot.all(ResourceQuota) else ()
-    is_over_quota = any(each.is_overdrawn for each in quotas)
+    # The evicted pod's share of a quota becomes free, so only an exceeded quota refuses a new pod.
+    refusals = next_quota_refusals(owner, pods, admission) if snapshot.all(ResourceQuota) else ()
+    is_over_quota = any(refusal.is_overdrawn for refusal in refusals)
     is_refused = any(creation_refusals(next_pod_of(owner, admission), admission, owner))
     if waits_in_order or is_over_quota or is_refused:
         return {pod.key for pod in pods}
     newest = owner.newest_revision
-    return {pod.key for pod in pods if newest and pod.labels.get(REVISION_LABEL, newest) != newest}
+    if not newest:
+        return set()
+    return {pod.key for pod in pods if pod.labels.get(REVISION_LABEL, newest) != newest}

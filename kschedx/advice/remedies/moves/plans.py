@@ -1,4 +1,9 @@
-"""The fix that moves running pods, so that a Pending pod and its siblings get nodes."""
+"""Builds the fix that moves running pods, so that a Pending pod and its siblings get nodes.
+
+A move is the eviction of a pod from a cordoned node, so that its replacement runs elsewhere. The
+siblings are the other Pending pods of the same controller. This module decides which searches for
+moves to run, such as with or without a new node for the moved pods, and simulates the result.
+"""
 
 from collections.abc import Callable, Container, Iterator, Sequence
 from itertools import islice
@@ -29,104 +34,134 @@ from kschedx.replay.simulate.experiment import after_waiting
 from kschedx.replay.simulate.placing import find_fitting_node
 
 MAX_WAITING: Final = 20
-"""Five moves hardly make room for more pods than this."""
+"""The most waiting pods that one search places. Its five moves hardly make room for more."""
 _MAX_NEW_NODES: Final = 3
+"""The most nodes that a fix adds, so that the moved pods have somewhere to go."""
 
 
 class MoveSolver(Record):
-    """A Pending pod, the others of its controller, and which pods may move for them."""
+    """Finds the moves that make room for one Pending pod and its siblings."""
 
     attempt: Attempt
+    """The scheduler's failed attempt to place the Pending pod."""
     siblings: Sequence[Pod]
     cluster: ClusterView
     scheduler: Scheduler
     may_move: Callable[[PodView], bool]
+    """Returns False for a running pod that the caller wants to stay where it is."""
 
     def plans(
         self, known: Sequence[Candidate], outcomes: Outcomes | None, review: Review
     ) -> list[Candidate]:
-        """Return the best plan, if there is any. One that moves only the culprit is the best."""
-        adds_nodes = any(AddNode.code in each.codes for each in known)
+        """Return a list with the best fix, or an empty list. Set `review.moves` to the result.
+
+        A fix that moves only the pods which are to blame for the problem is preferred. `known` are
+        the fixes of other kinds so far. Without `outcomes`, the fix is not simulated.
+        """
+        has_node_fix = any(AddNode.code in fix.codes for fix in known)
         plan = None
         if blamed := {pod.key for pod in blamed_pods(review.problem)}:
-            only = replace(self, may_move=lambda pod: pod.key in blamed and self.may_move(pod))
-            plan, review.moves = only._best(outcomes, adds_nodes=adds_nodes)
+            solver = replace(self, may_move=lambda pod: pod.key in blamed and self.may_move(pod))
+            plan, review.moves = solver._find_best_fix(outcomes, has_node_fix=has_node_fix)
         if plan is None:
-            plan, review.moves = self._best(outcomes, adds_nodes=adds_nodes)
+            plan, review.moves = self._find_best_fix(outcomes, has_node_fix=has_node_fix)
         return [plan] if plan else []
 
-    def _best(
-        self, outcomes: Outcomes | None, *, adds_nodes: bool
+    def _find_best_fix(
+        self, outcomes: Outcomes | None, *, has_node_fix: bool
     ) -> tuple[Candidate | None, MoveOutcome | None]:
-        """Return the best plan and how the search has ended."""
-        nodes = list(self._blocked_nodes())
-        ending = None
+        """Return the best fix or None, and how the search has ended or None if none has run.
+
+        `has_node_fix` says whether another fix already solves the problem by adding nodes.
+        """
+        nodes = list(self._nodes_blocked_by_pods())
         if not nodes or Ability.FILTER_NODE not in self.scheduler.abilities:
             return None, None
         pods = [self.attempt.pod, *map(self.cluster.view, self.siblings)]
-        is_pinned = not adds_nodes and (len(nodes) == 1 or bool(pods[0].affinity.required))
-        for placed, first in self._questions(pods, nodes[0] if is_pinned else ""):
-            plan = self._search(placed, first, outcomes)
-            ending = ending or plan.outcome
-            if plan.moves:
-                fix = Candidate((*first, *plan.moves), nodes=plan.nodes[:1])
-                fix = outcomes.tested(fix, pods[0].pod) if outcomes else fix
-                stop = fix.outcome.stop if fix.outcome else None
-                if first and stop and stop.pod == pods[0].key:
-                    break  # other pods take the room, despite the new nodes
-                return fix, MoveOutcome.FOUND
-        return None, ending
+        is_pinned = not has_node_fix and (len(nodes) == 1 or bool(pods[0].affinity.required))
+        pinned_node = nodes[0] if is_pinned else ""
 
-    def _blocked_nodes(self) -> Iterator[str]:
-        """Yield the nodes that reject the pod only because of other pods."""
+        first_outcome = None
+        for pods_to_place, new_nodes in self._searches_to_run(pods, pinned_node):
+            plan = self._search(pods_to_place, new_nodes, outcomes)
+            first_outcome = first_outcome or plan.outcome
+            if not plan.moves:
+                continue
+            fix = Candidate((*new_nodes, *plan.moves), nodes=plan.nodes[:1])
+            if outcomes:
+                fix = outcomes.tested(fix, pods[0].pod)
+            stop = fix.outcome.stop if fix.outcome else None
+            if new_nodes and stop and stop.pod == pods[0].key:
+                break  # In the simulation, other pods take the room despite the new nodes.
+            return fix, MoveOutcome.FOUND
+        return None, first_outcome
+
+    def _nodes_blocked_by_pods(self) -> Iterator[str]:
+        """Yield the names of the nodes that reject the pod only because of other pods."""
         if self.attempt.prefilter is not None:
             return
         for group in self.attempt.grouped.alike:
             causes = group.example.causes
-            by_pods = (
+            # UNSCHEDULABLE means that evictions might help. Other pods may hold the devices too.
+            eviction_may_help = (
                 cause.outcome is FilterResult.UNSCHEDULABLE
                 or isinstance(cause, NO_DEVICES.if_loaded)
                 for cause in causes
             )
-            if causes and all(by_pods):
-                yield from group.causes
+            if causes and all(eviction_may_help):
+                yield from group.causes.keys()
 
-    def _questions(self, pods: list[PodView], pinned: str) -> Iterator[tuple[list[PodView], Edits]]:
-        """Yield the pods to place, and the edits that come before the moves.
+    def _searches_to_run(
+        self, pods: list[PodView], pinned_node: str
+    ) -> Iterator[tuple[list[PodView], Edits]]:
+        """Yield for each search the pods to place, and the edits that add nodes before the moves.
 
-        For a pod that is `pinned` to a node, moves for it alone will do, also to a new node.
+        The first search is for all `pods`. More follow if the first pod depends on `pinned_node`:
+        for that pod alone, and then with copies of that node which can take the moved pods.
         """
         if len(pods) <= MAX_WAITING:
             yield pods, ()
-        if not pinned:
+        if not pinned_node:
             return
         if self.siblings:
             yield pods[:1], ()
         cluster = self.cluster
-        is_fixed = is_one_computer(cluster) or pools_of(cluster).by_node[pinned].autoscaler
-        if not is_fixed and (new := node_like(cluster.nodes[pinned])):
-            yield from ((pods[:1], (new.for_more(more),)) for more in range(_MAX_NEW_NODES))
+        if is_one_computer(cluster) or pools_of(cluster).by_node[pinned_node].autoscaler:
+            return  # The user cannot add a node by hand.
+        if new_node := node_like(cluster.nodes[pinned_node]):
+            for extra_nodes in range(_MAX_NEW_NODES):
+                yield pods[:1], (new_node.for_more(extra_nodes),)
 
-    def _search(self, pods: Sequence[PodView], first: Edits, outcomes: Outcomes | None) -> MovePlan:
-        _, cluster = apply_all(first, self.attempt.pod.pod, self.cluster)
-        # A new node joins before the moves, so the pods that wait already take its room first.
-        waiting = sorted(cluster.waiting.values(), key=lambda pod: -pod.priority) if first else ()
-        for other in islice((pod for pod in waiting if pod not in pods), MAX_WAITING):
-            if node := find_fitting_node(other, cluster, self.scheduler):
-                cluster = self.scheduler.bind(other, cluster, node)
-        if first and outcomes:
-            cluster = _with_later_pods(cluster, self.cluster.nodes, outcomes.control_plane)
-        sets = suspects(self.attempt, self.cluster)
-        return MoveSearch(pods, cluster, self.scheduler, self.may_move, sets).best()
+    def _search(
+        self, pods: Sequence[PodView], new_nodes: Edits, outcomes: Outcomes | None
+    ) -> MovePlan:
+        """Add the new nodes, if any, and search for the moves that make room for `pods`."""
+        _, cluster = apply_all(new_nodes, self.attempt.pod.pod, self.cluster)
+        if new_nodes:
+            # A new node joins before the moves, so the pods that already wait take its room first.
+            waiting = sorted(cluster.waiting.values(), key=lambda pod: -pod.priority)
+            for other in islice((pod for pod in waiting if pod not in pods), MAX_WAITING):
+                if node := find_fitting_node(other, cluster, self.scheduler):
+                    cluster = self.scheduler.bind(other, cluster, node)
+            if outcomes:
+                cluster = _with_later_pods(cluster, self.cluster.nodes, outcomes.control_plane)
+        pods_in_the_way = suspects(self.attempt, self.cluster)
+        return MoveSearch(pods, cluster, self.scheduler, self.may_move, pods_in_the_way).best()
 
 
 def _with_later_pods(
     cluster: ClusterView, old_nodes: Container[str], control_plane: ControlPlane
 ) -> ClusterView:
-    """Add the pods that controllers go on to create for new nodes, such as a StatefulSet's next."""
-    if (world := after_waiting(control_plane, cluster.snapshot)) is None:
+    """Return the cluster with the pods that controllers go on to create on its new nodes.
+
+    For example, a StatefulSet creates its next pod once the pod before it runs.
+    """
+    world = after_waiting(control_plane, cluster.snapshot)
+    if world is None:
         return cluster
-    new_nodes = (node for name, node in world.cluster.nodes.items() if name not in old_nodes)
-    views = (view for node in new_nodes if node.name in cluster.nodes for view in node.pods)
-    known = cluster.snapshot.all(Pod)
-    return cluster.with_objects([view.pod for view in views if view.key not in known])
+    existing_pods = cluster.snapshot.all(Pod)
+    later_pods: list[Pod] = []
+    for name, node in world.cluster.nodes.items():
+        if name not in old_nodes and node.name in cluster.nodes:
+            later_pods.extend(view.pod for view in node.pods if view.key not in existing_pods)
+    return cluster.with_objects(later_pods)

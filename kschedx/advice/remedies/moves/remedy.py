@@ -1,4 +1,10 @@
-"""Move running pods to other nodes, so that the waiting pod and its siblings get room."""
+"""The remedy that moves running pods to other nodes, so that Pending pods get room.
+
+A cluster can have enough free room in total, but too little on any one node. This module decides
+whether a search for pods to move is worth its time: for a pod that waits now, or ahead of a change
+that would leave pods Pending. A remedy is one kind of fix, and the card is the short answer, which
+shows only the best few fixes.
+"""
 
 from __future__ import annotations
 
@@ -24,17 +30,20 @@ if TYPE_CHECKING:
 
 
 def _propose(incident: Incident) -> Iterator[Proposal]:
+    """Yield at most one fix, with the moves that give the waiting pod and its siblings nodes."""
     evidence = incident.evidence
     if evidence is None or incident.outcomes is None or incident.is_tested_with_change:
         return
     if is_noise(incident) or not is_searched(incident):
         return
-    ends_otherwise = wait_step(evidence) is not None or evidence.what_if.outdated
-    if ends_otherwise and not incident.is_foreseen:
+    # The pod needs no move if it gets a node by itself, or once it is recreated from the newer
+    # revision of its StatefulSet.
+    has_simpler_way = wait_step(evidence) is not None or evidence.what_if.outdated
+    if has_simpler_way and not incident.is_foreseen:
         return
-    usable = [fix for fix in incident.fixes if not fix.harm]
-    for_card = list(filter(incident.review.would_show, usable))
-    if not (incident.wants_details or would_be_shown(RemedyKind.MOVE_POD, for_card)):
+    harmless_fixes = [fix for fix in incident.fixes if not fix.harm]
+    card_fixes = list(filter(incident.review.would_show, harmless_fixes))
+    if not (incident.wants_details or would_be_shown(RemedyKind.MOVE_POD, card_fixes)):
         return
 
     from kschedx.advice.remedies.moves.plans import MoveSolver  # it is slow to import
@@ -46,11 +55,15 @@ def _propose(incident: Incident) -> Iterator[Proposal]:
 
 
 def _is_real(pod: PodView) -> bool:
+    """Return False for a pod that only a simulation has created, which no command can evict."""
     return not pod.pod.metadata.uid.startswith(SIMULATED_UID_PREFIX)
 
 
 def before_change(goal: Goal) -> Iterator[Trial]:
-    """Yield the harmless moves, made beforehand, with which the change leaves no pod Pending."""
+    """Yield a trial of harmless moves to make before the user's change, so that its pods fit.
+
+    The trial has no edits if no such moves are found.
+    """
     from kschedx.advice.remedies.new_nodes.room_for_change import room_for  # it is slow to import
 
     if would_be_shown(RemedyKind.MOVE_POD, goal.working) and (room := room_for(goal)):
@@ -58,9 +71,10 @@ def before_change(goal: Goal) -> Iterator[Trial]:
 
 
 def moves_in_chain(candidate: Candidate, _: ProblemFacts) -> bool:
-    """Return whether it moves a pod only to make room for another pod that it moves."""
+    """Return whether the fix moves a pod only to make room for another pod that it moves."""
     moves = [edit for edit in candidate.edits if isinstance(edit, MovePod)]
-    return not {move.node for move in moves}.isdisjoint(move.place for move in moves)
+    source_nodes = {move.node for move in moves}
+    return any(move.place in source_nodes for move in moves)
 
 
 REMEDY: Final = Remedy(propose=_propose, against_risk=dict.fromkeys(LACKS_PODS, before_change))

@@ -1,14 +1,16 @@
-"""The search for the fewest and least harmful pods to move, so that waiting pods get a node.
+"""Searches for the fewest and least harmful pods to move, so that Pending pods get a node.
 
-Pods move one at a time, as the commands of `MovePod` move them. The scheduler chooses the node of
-each replacement. When a freed node is uncordoned, other waiting pods get the first turn.
+A move cordons a node and evicts one of its pods, and the scheduler then chooses the node of the
+replacement. The search replays moves one at a time, as the commands of `MovePod` make them. It is
+depth-first, and allows one move, then two, and so on. When a freed node is uncordoned, competitors
+get the first turn: the other Pending pods whose priority is at least as high.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
-from functools import cached_property, reduce
-from itertools import islice, zip_longest
+from functools import cached_property
+from itertools import islice
 from typing import Final
 
 from kschedx.advice.edits.move_price import Price
@@ -35,8 +37,9 @@ from kschedx.replay.simulate.placing import quick_attempt
 
 MAX_MOVES: Final = 5
 MAX_HARMLESS_MOVES: Final = 3
-"""Up to this many harmless moves come before new nodes that no command delivers."""
+"""The most moves in a harmless plan, and in any plan that precedes a rollout or a drain."""
 _MAX_SETS_PER_NODE: Final = 24
+"""How many sets of pods of one size are tried on a node."""
 
 
 class MovePlan(Record):
@@ -47,7 +50,7 @@ class MovePlan(Record):
     nodes: tuple[str, ...] = ()
     """The node that each waiting pod gets."""
     competitors: tuple[str, ...] = ()
-    """The other waiting pods that may take the room first, and for which the plan has none."""
+    """The keys of other Pending pods that may take the room first. The plan makes none for them."""
 
 
 class _State(Record):
@@ -58,16 +61,18 @@ class _State(Record):
     """The pods that the plan is for, and that have no node yet."""
     moves: tuple[MovePod, ...] = ()
     cordoned: tuple[str, ...] = ()
+    """The nodes that the plan keeps cordoned at this point."""
     placed: tuple[tuple[str, str], ...] = ()
-    """Each waiting pod that has got a node, and that node."""
+    """(pod key, node name) for each waiting pod or competitor that has got a node."""
 
     @property
     def key(self) -> object:
+        """A value that is equal for states with the same cordons and moves, in any order."""
         return frozenset((move.pod, move.place) for move in self.moves), self.cordoned
 
 
 class MoveSearch:
-    """One search, for some waiting pods of the same workload or the same cause."""
+    """One search for moves, for Pending pods of the same workload or with the same cause."""
 
     def __init__(  # noqa: PLR0913 - the last three are options
         self,
@@ -79,9 +84,10 @@ class MoveSearch:
         *,
         max_moves: int = MAX_MOVES,
     ) -> None:
-        """`suspects` are sets of pods that may be in the way, other than by their requests.
+        """Prepare a search that makes room for `pods`.
 
-        Examples are pods that hold devices, and pods that a rule counts in a whole zone.
+        `suspects` are sets of keys of pods that may be in the way other than by their requests,
+        such as pods that hold devices, or that an anti-affinity counts in a whole zone.
         """
         self.waiting = tuple(pods)
         self._start = _State(cluster, self.waiting)
@@ -91,13 +97,19 @@ class MoveSearch:
         self._may_move = may_move
         self._max_moves = max_moves
         self._suspects = [tuple(filter(None, map(cluster.find, keys))) for keys in suspects]
-        keys, lowest = {pod.key for pod in pods}, min(pod.priority for pod in pods)
+
+        keys = {pod.key for pod in pods}
+        lowest_priority = min(pod.priority for pod in pods)
         others = (pod for key, pod in cluster.waiting.items() if key not in keys)
-        self._competitors = [pod for pod in others if pod.priority >= lowest]
+        self._competitors = [pod for pod in others if pod.priority >= lowest_priority]
         self._competitors.sort(key=lambda pod: (-pod.priority, pod.key))
+
+        # `_search` resets these three.
         self._max_price = Price.HARMLESS
         self._was_cut_short = False
         self._seen: set[object] = set()
+
+        # Caches, since each deeper search repeats the steps of the one before.
         self._removals: dict[object, Removals | None] = {}
         self._known_sets: dict[object, list[Pods]] = {}
         self._evictions: dict[object, _State | None] = {}
@@ -109,82 +121,98 @@ class MoveSearch:
         return self._search(Price.HARMLESS, min(self._max_moves, MAX_HARMLESS_MOVES))
 
     def best(self) -> MovePlan:
-        """Return a harmless plan, or else the one with the fewest moves at any price.
+        """Return a harmless plan, or else the plan with the fewest moves at any price.
 
-        The latter makes no room for other waiting pods, and only names them.
+        A plan at any price makes no room for competitors, and only names them.
         """
         if self.harmless.moves:
             return self.harmless
         competitors = self._competitors
         self._competitors = []
-        if not (alone := self._search(max(Price), self._max_moves)).moves:
-            return alone
-        after = self._start.cluster
-        for move in alone.moves:
-            after = move.apply_to_cluster(after)
-        nodes = [after.nodes[name] for name in alone.nodes]
-        faster = (
-            pod for pod in competitors if any(self._takes(pod, after, node) for node in nodes)
-        )
-        return replace(alone, competitors=tuple(pod.key for pod in faster))
+        plan = self._search(max(Price), self._max_moves)
+        if not plan.moves:
+            return plan
+        after_moves = self._start.cluster
+        for move in plan.moves:
+            after_moves = move.apply_to_cluster(after_moves)
+        freed_nodes = [after_moves.nodes[name] for name in plan.nodes]
+        competitor_keys = []
+        for pod in competitors:
+            if any(self._would_take_node(pod, after_moves, node) for node in freed_nodes):
+                competitor_keys.append(pod.key)
+        return replace(plan, competitors=tuple(competitor_keys))
 
     def in_order(self, keys: Sequence[str]) -> tuple[MovePod, ...]:
-        """Return the moves of these pods, with all their nodes cordoned; none if one cannot fit."""
+        """Return the moves of the pods with these keys, in this order, without a search.
+
+        The nodes of all these pods are cordoned first. Return () if a replacement gets no node.
+        """
         pods = list(filter(None, map(self._start.cluster.find, keys)))
         nodes = tuple(dict.fromkeys(pod.pod.spec.node_name for pod in pods))
-        end_state = next(
-            self._move_all(tuple(pods), self._with_cordons(self._start, nodes), 0), None
-        )
-        return () if end_state is None else self._plan(end_state).moves
+        cordoned_state = self._with_cordons(self._start, nodes)
+        # With a limit of 0, no other pod is moved to make room for a replacement.
+        end_state = next(self._move_all(tuple(pods), cordoned_state, limit=0), None)
+        return () if end_state is None else self._build_plan(end_state).moves
 
     def _search(self, max_price: Price, max_moves: int) -> MovePlan:
+        """Return the plan with the fewest moves, or a plan without moves that says why not."""
         self._max_price = max_price
         self._was_cut_short = False
         if Ability.FILTER_NODE not in self._scheduler.abilities:
             return MovePlan(MoveOutcome.LIMIT)
         with Allowance(SearchKind.MOVES):
-            # Most of a search is the pricing of pods, which this first sum does without.
-            if self.waiting[1:] and not self._may_place_all(self._start, max_moves, None):
+            # Pricing pods is most of the work of a search, so the first check does without prices.
+            if len(self.waiting) > 1 and not self._may_place_all(self._start, max_moves, None):
                 return MovePlan(MoveOutcome.NONE)
-            if not self._room.may_suffice(self.waiting, self._first_nodes(), self._is_allowed):
+            if not self._room.may_suffice(self.waiting, self._nodes_to_free(), self._can_be_moved):
                 return MovePlan(MoveOutcome.NONE)
             for limit in range(1, max_moves + 1):
                 self._seen = set()
                 end_state = next(self._place_all(self._start, limit), None)
                 if end_state is not None and end_state.moves:
-                    return self._plan(end_state)
+                    return self._build_plan(end_state)
             return MovePlan(MoveOutcome.LIMIT if self._was_cut_short else MoveOutcome.NONE)
+        # The `with` block is left early if the search has used up its allowance of work.
         return MovePlan(MoveOutcome.LIMIT)
 
-    def _first_nodes(self) -> Iterator[str]:
-        """Yield the nodes that the waiting pods could get, and those of the suspects."""
+    def _nodes_to_free(self) -> Iterator[str]:
+        """Yield the nodes that the waiting pods could get, and the nodes of the suspects."""
         cluster = self._start.cluster
         for pod in self.waiting:
-            closed = (
-                () if is_tolerated(UNSCHEDULABLE, pod.pod.spec.tolerations) else cluster.cordoned
-            )
-            yield from sorted(self._room.open_nodes(pod).difference(closed))
-        hosts = (pod.pod.spec.node_name for pods in self._suspects for pod in pods)
-        yield from filter(cluster.nodes.__contains__, hosts)
+            tolerates_cordon = is_tolerated(UNSCHEDULABLE, pod.pod.spec.tolerations)
+            closed_nodes = () if tolerates_cordon else cluster.cordoned
+            yield from sorted(self._room.open_nodes(pod).difference(closed_nodes))
+        for pods in self._suspects:
+            for pod in pods:
+                if pod.pod.spec.node_name in cluster.nodes:
+                    yield pod.pod.spec.node_name
 
-    def _plan(self, end_state: _State) -> MovePlan:
-        moves = list[MovePod]()
-        stay_cordoned = self._start.cluster.cordoned
-        used = dict.fromkeys(
-            name for each in end_state.moves for name in (*each.also_cordons, each.node)
+    def _build_plan(self, end_state: _State) -> MovePlan:
+        """Return the plan that leads to a state, with what the commands of each move must know."""
+        moves: list[MovePod] = []
+        already_cordoned = self._start.cluster.cordoned
+        all_cordons = dict.fromkeys(
+            name for move in end_state.moves for name in (*move.also_cordons, move.node)
         )
-        for move, following in zip_longest(end_state.moves, end_state.moves[1:]):
-            needed = (*following.also_cordons, following.node) if following else ()
-            closed = (*move.also_cordons, move.node) if following else used
-            done = tuple(name for name in closed if name not in (*needed, *stay_cordoned))
-            workloads = [self._movable.workload(each.pod) for each in end_state.moves[len(moves) :]]
+        for index, move in enumerate(end_state.moves):
+            later_moves = end_state.moves[index + 1 :]
+            if later_moves:
+                next_move = later_moves[0]
+                stay_cordoned = (*next_move.also_cordons, next_move.node, *already_cordoned)
+                cordons = (*move.also_cordons, move.node)
+                uncordons = tuple(name for name in cordons if name not in stay_cordoned)
+            else:
+                # The last command also cleans up after a failed move, so it covers all nodes.
+                uncordons = tuple(name for name in all_cordons if name not in already_cordoned)
+            workload = self._movable.workload(move.pod)
+            later_workloads = [self._movable.workload(later.pod) for later in later_moves]
             moves.append(
                 replace(
                     move,
-                    uncordons=done,
+                    uncordons=uncordons,
                     is_first=not moves,
-                    is_last=following is None,
-                    awaits_ready=workloads[0] in workloads[1:],
+                    is_last=not later_moves,
+                    awaits_ready=workload in later_workloads,
                 )
             )
         keys = {pod.key for pod in self.waiting}
@@ -194,123 +222,159 @@ class MoveSearch:
     # The search. Each function yields states with at most `limit` moves in all.
 
     def _place_all(self, state: _State, limit: int) -> Iterator[_State]:
+        """Yield the states after further moves in which all waiting pods have a node."""
         if not state.waiting:
             yield state
         elif len(state.moves) < limit and state.key not in self._seen:
             self._seen.add(state.key)
-            left = limit - len(state.moves)
-            if state.waiting[1:] and not self._may_place_all(state, left, self._max_price):
+            moves_left = limit - len(state.moves)
+            has_several_pods = len(state.waiting) > 1
+            if has_several_pods and not self._may_place_all(state, moves_left, self._max_price):
                 return
-            for freed in self._make_room(state.waiting[0], state, limit):
-                yield from self._place_all(freed, limit)
-            if state.waiting[1:] and not state.moves:
-                yield from self._free_together(state, limit)
+            for freed_state in self._make_room(state.waiting[0], state, limit):
+                yield from self._place_all(freed_state, limit)
+            if has_several_pods and not state.moves:
+                yield from self._free_nodes_together(state, limit)
 
-    def _free_together(self, state: _State, limit: int) -> Iterator[_State]:
-        """Free a node for each waiting pod at once, as a moved pod would prefer the next one."""
-        chosen: dict[str, Pods] = {}
-        for node, pods in self._choices(state.waiting[0], state, limit - len(state.waiting) + 1):
-            chosen.setdefault(node, pods)
-            if len(chosen) == len(state.waiting):
+    def _free_nodes_together(self, state: _State, limit: int) -> Iterator[_State]:
+        """Yield the end states of freeing one node for each waiting pod, all cordoned at once.
+
+        If the nodes were freed one by one, a moved pod could land on the next node to be freed.
+        """
+        # Each of the other waiting pods needs at least one move too.
+        max_moves_per_node = limit - len(state.waiting) + 1
+        pods_by_node: dict[str, Pods] = {}
+        for node, pods in self._ways_to_free_a_node(state.waiting[0], state, max_moves_per_node):
+            pods_by_node.setdefault(node, pods)
+            if len(pods_by_node) == len(state.waiting):
                 break
-        moving = tuple(pod for pods in chosen.values() for pod in pods)
-        closed = self._with_cordons(state, tuple(chosen))
-        if 0 < len(moving) <= limit:
-            for moved in self._move_all(moving, closed, limit):
-                end_state = reduce(self._with_waiting_placed, chosen, self._with_cordons(moved, ()))
-                if not end_state.waiting:
-                    yield end_state
+        pods_to_move = tuple(pod for pods in pods_by_node.values() for pod in pods)
+        cordoned_state = self._with_cordons(state, tuple(pods_by_node))
+        if not 0 < len(pods_to_move) <= limit:
+            return
+        for moved_state in self._move_all(pods_to_move, cordoned_state, limit):
+            end_state = self._with_cordons(moved_state, ())
+            for node in pods_by_node:
+                end_state = self._with_waiting_placed(end_state, node)
+            if not end_state.waiting:
+                yield end_state
 
     def _make_room(self, pod: PodView, state: _State, limit: int) -> Iterator[_State]:
-        """Yield the states in which pods have moved, so that a node had room for this one."""
-        for node, pods in self._choices(pod, state, limit - len(state.moves)):
-            closed = self._with_cordons(state, (*state.cordoned, node))
-            for moved in self._move_all(pods, closed, limit):
-                yield self._with_waiting_placed(self._with_cordons(moved, state.cordoned), node)
+        """Yield the states after a node was cordoned, freed for `pod`, and uncordoned again."""
+        for node, pods in self._ways_to_free_a_node(pod, state, limit - len(state.moves)):
+            cordoned_state = self._with_cordons(state, (*state.cordoned, node))
+            for moved_state in self._move_all(pods, cordoned_state, limit):
+                uncordoned_state = self._with_cordons(moved_state, state.cordoned)
+                yield self._with_waiting_placed(uncordoned_state, node)
 
     def _move_all(self, pods: Pods, state: _State, limit: int) -> Iterator[_State]:
+        """Yield the states after all `pods` have moved, in this order."""
         if not pods:
             yield state
             return
-        for after in self._move(pods[0], state, limit - len(pods[1:])):
-            yield from self._move_all(pods[1:], after, limit)
+        later_pods = pods[1:]
+        for moved_state in self._move(pods[0], state, limit - len(later_pods)):
+            yield from self._move_all(later_pods, moved_state, limit)
 
     def _move(self, pod: PodView, state: _State, limit: int) -> Iterator[_State]:
-        """Yield the state after the pod's move. If it fits nowhere, other pods move first."""
-        if (after := self._evict(pod, state)) is not None:
-            yield after
+        """Yield the states after the pod's move. If it fits nowhere, other pods move first."""
+        if (moved_state := self._evict(pod, state)) is not None:
+            yield moved_state
         elif len(state.moves) + 1 < limit:
-            replacement = state.cluster.with_replacement(pod.pod)[0]
-            freed = self._make_room(replacement, state, limit - 1)
-            yield from filter(None, (self._evict(pod, each) for each in freed))
+            replacement, _ = state.cluster.with_replacement(pod.pod)
+            for freed_state in self._make_room(replacement, state, limit - 1):
+                if (moved_state := self._evict(pod, freed_state)) is not None:
+                    yield moved_state
 
-    # What to try
+    # Which pods to try, and the checks that rule out hopeless choices early.
 
-    def _choices(self, pod: PodView, state: _State, left: int) -> Iterator[tuple[str, Pods]]:
-        """Yield a node and the pods to move off it: fewer pods first, and then cheaper ones."""
+    def _ways_to_free_a_node(
+        self, pod: PodView, state: _State, moves_left: int
+    ) -> Iterator[tuple[str, Pods]]:
+        """Yield a node's name, and the pods to move off that node so that `pod` fits.
+
+        The suspects come first, then smaller sets before larger ones, and cheaper before costlier.
+        """
         cluster = state.cluster
-        moved = {move.pod for move in state.moves}
-        if not moved and pod in self.waiting:
+        moved_keys = {move.pod for move in state.moves}
+        if not moved_keys and pod in self.waiting:
             for pods in self._suspects:
-                if 0 < len(pods) <= left and all(map(self._is_allowed, pods)):
+                if 0 < len(pods) <= moves_left and all(map(self._can_be_moved, pods)):
                     yield pods[0].pod.spec.node_name, pods
         names = self._room.open_nodes(pod).difference(state.cordoned)
         nodes = [node for name, node in cluster.nodes.items() if name in names]
-        for size in range(1, left + 1):
+        for size in range(1, moves_left + 1):
             charge_work(Units.NODE_OR_POD_PASSED * len(nodes))
-            choices = [
-                (node.name, pods)
-                for node in nodes
-                if self._may_fit(pod, node, size)
-                for pods in self._sets(pod, state, node, size)
-                if moved.isdisjoint(each.key for each in pods)
-            ]
-            choices.sort(key=lambda choice: self._rank(choice[1]))
-            later = []
-            for name, pods in choices:
-                stop_if_out_of_work()
-                homeless = sum(not self._room.has_place(each, name, cluster) for each in pods)
-                if not homeless:
-                    yield name, pods
-                elif size + homeless <= left:
-                    later.append((name, pods))
-            yield from later
+            choices: list[tuple[str, Pods]] = []
+            for node in nodes:
+                if not self._may_fit(pod, node, size):
+                    continue
+                for pods in self._sets_to_remove(pod, state, node, size):
+                    if moved_keys.isdisjoint(victim.key for victim in pods):
+                        choices.append((node.name, pods))
+            choices.sort(key=lambda choice: self._cost_key(choice[1]))
+            yield from self._direct_moves_first(choices, cluster, moves_left - size)
 
-    def _may_place_all(self, state: _State, left: int, max_price: Price | None) -> bool:
+    def _direct_moves_first(
+        self, choices: Sequence[tuple[str, Pods]], cluster: ClusterView, spare_moves: int
+    ) -> Iterator[tuple[str, Pods]]:
+        """Yield the choices whose pods all have room elsewhere, and then the other feasible ones.
+
+        A pod for which no other node has room needs at least one of the `spare_moves`.
+        """
+        indirect = []
+        for name, pods in choices:
+            stop_if_out_of_work()
+            without_room = sum(not self._room.has_place(pod, name, cluster) for pod in pods)
+            if not without_room:
+                yield name, pods
+            elif without_room <= spare_moves:
+                indirect.append((name, pods))
+        yield from indirect
+
+    def _may_place_all(self, state: _State, moves_left: int, max_price: Price | None) -> bool:
         """Return False if so few moves cannot free enough, wherever the moved pods go.
 
-        Without a `max_price`, every pod counts as movable.
+        If `max_price` is None, every pod counts as movable.
         """
         open_to_any = frozenset[str]().union(*set(map(self._room.open_nodes, state.waiting)))
         charge_work(Units.NODE_OR_POD_PASSED * len(open_to_any))
         rooms = (self._room_on(state.cluster.nodes[name], max_price) for name in open_to_any)
-        return most_placed(rooms, left) >= len(state.waiting)
+        return most_placed(rooms, moves_left) >= len(state.waiting)
 
     def _room_on(self, node: NodeView, max_price: Price | None) -> Sequence[int]:
-        if (key := (node.name, node.pods, max_price)) not in self._rooms:
-            removable = [pod for pod in node.pods if max_price is None or self._is_allowed(pod)]
+        """Return how many waiting pods fit the node at best, after 0, 1, 2 and more removals."""
+        key = node.name, node.pods, max_price
+        if key not in self._rooms:
+            removable = [pod for pod in node.pods if max_price is None or self._can_be_moved(pod)]
             pods = [pod for pod in self.waiting if node.name in self._room.open_nodes(pod)]
             self._rooms[key] = room_after_removals(pods, node, removable, self._max_moves)
         return self._rooms[key]
 
     def _may_fit(self, pod: PodView, node: NodeView, removals: int) -> bool:
-        """Return False if evicting any `removals` pods from the node leaves too little room."""
+        """Return False if the node lacks room for the pod, whichever `removals` pods leave it."""
         if (key := (pod.key, node.name, node.pods)) not in self._rooms:
             self._rooms[key] = room_after_removals([pod], node, node.pods, self._max_moves)
         return self._rooms[key][removals] > 0
 
-    def _sets(self, pod: PodView, state: _State, node: NodeView, size: int) -> list[Pods]:
-        """Return the sets of `size` pods that make room. Most moves leave them as they were."""
+    def _sets_to_remove(self, pod: PodView, state: _State, node: NodeView, size: int) -> list[Pods]:
+        """Return the sets of `size` movable pods whose removal from the node lets `pod` fit."""
         stop_if_out_of_work()
         cluster = state.cluster
+        # Unless a filter looks at other nodes, as for a topology spread, moves on other nodes do
+        # not change the result. All states then share one entry in the cache.
         is_local = not cluster.cached_for_pods(self._reads_beyond_node, pod)
         key = pod.key, node.name, node.pods, self._max_price, is_local or state.key
         if key not in self._removals:
             charge_work(Units.NODE_OR_POD_PASSED * len(node.pods))
-            rules = cluster.cached_for_pods(self._rules, pod)
-            pods = (each for each in node.pods if self._is_allowed(each))
-            free = tuple(each for each in pods if not is_affinity_partner(pod, each, cluster))
-            self._removals[key] = Removals(rules, node, free) if rules and free else None
+            rules = cluster.cached_for_pods(self._filter_rules, pod)
+            # The pod may need the pods that its affinity matches, so these stay.
+            removable = tuple(
+                other
+                for other in node.pods
+                if self._can_be_moved(other) and not is_affinity_partner(pod, other, cluster)
+            )
+            self._removals[key] = Removals(rules, node, removable) if rules and removable else None
         if (removals := self._removals[key]) is None:
             return []
         if (key, size) not in self._known_sets:
@@ -323,78 +387,89 @@ class MoveSearch:
     def _reads_beyond_node(self, cluster: ClusterView, pod: PodView) -> bool:
         return self._scheduler.reads_beyond_node(pod, cluster)
 
-    def _rules(self, cluster: ClusterView, pod: PodView) -> Rules | None:
+    def _filter_rules(self, cluster: ClusterView, pod: PodView) -> Rules | None:
         return self._scheduler.rules_if_tried(pod, cluster)
 
-    def _is_allowed(self, pod: PodView) -> bool:
+    def _can_be_moved(self, pod: PodView) -> bool:
+        """Return whether the current search may move the pod, given its highest price."""
         if pod.key in self._start.cluster.waiting or not self._may_move(pod):
             return False
         price = self._movable.price(pod)
         return price is not None and price <= self._max_price
 
-    def _rank(self, pods: Pods) -> tuple[float, ...]:
-        """Return a key that puts cheap moves first, then unimportant, young and small pods."""
+    def _cost_key(self, pods: Pods) -> tuple[float, ...]:
+        """Return a sort key for a set of pods: by price, priority, lost work and requested cpu."""
         prices = sorted((self._movable.price(pod) or 0 for pod in pods), reverse=True)
-        ages = (work_seconds(pod.pod, self._start.cluster) for pod in pods)
+        lost_seconds = (work_seconds(pod.pod, self._start.cluster) for pod in pods)
         return (
             *prices,
             max(pod.priority for pod in pods),
-            sum(ages),
+            sum(lost_seconds),
             sum(pod.requests.get(CPU, 0) for pod in pods),
         )
 
-    # The steps of the commands
+    # What the commands of a move do to the cluster.
 
     def _with_cordons(self, state: _State, names: tuple[str, ...]) -> _State:
-        toggled = ({*names} ^ {*state.cordoned}).difference(self._start.cluster.cordoned)
-        changed = (state.cluster.nodes[name] for name in toggled)
-        nodes = [
-            NodeView(n.node.with_cordon(unschedulable=n.name in names), n.pods) for n in changed
-        ]
+        """Return the state with these nodes cordoned, and the plan's other cordons lifted.
+
+        A node that was cordoned before the plan stays cordoned.
+        """
+        toggled = (set(names) ^ set(state.cordoned)).difference(self._start.cluster.cordoned)
+        nodes = []
+        for name in toggled:
+            view = state.cluster.nodes[name]
+            nodes.append(NodeView(view.node.with_cordon(unschedulable=name in names), view.pods))
         return replace(state, cluster=state.cluster.with_nodes(nodes), cordoned=names)
 
     def _evict(self, pod: PodView, state: _State) -> _State | None:
-        """Return the state once the pod's replacement has a node; None if it gets no other one."""
-        if (key := (pod.key, state.moves, state.cordoned, state.placed)) not in self._evictions:
-            self._evictions[key] = self._replace(pod, state)  # each deeper search asks again
+        """Return the state after the pod's move; None if its replacement gets no other node."""
+        key = pod.key, state.moves, state.cordoned, state.placed
+        if key not in self._evictions:
+            self._evictions[key] = self._schedule_replacement(pod, state)
         return self._evictions[key]
 
-    def _replace(self, pod: PodView, state: _State) -> _State | None:
+    def _schedule_replacement(self, pod: PodView, state: _State) -> _State | None:
+        """Compute the result of `_evict`, without its cache."""
         node = pod.pod.spec.node_name
-        if not self._room.has_place(pod, node, state.cluster):  # this saves most attempts
+        # This cheap check saves most runs of the scheduler.
+        if not self._room.has_place(pod, node, state.cluster):
             return None
-        view, cluster = state.cluster.without_pods([pod.key]).with_replacement(pod.pod)
-        winners = self._winners(view, cluster)
-        if not winners or not set(winners).isdisjoint(state.cordoned):
+        replacement, cluster = state.cluster.without_pods([pod.key]).with_replacement(pod.pod)
+        best_nodes = self._best_nodes(replacement, cluster)
+        # A replacement that tolerates the cordon may land on a node that is being freed.
+        if not best_nodes or not set(best_nodes).isdisjoint(state.cordoned):
             return None
-        others = tuple(name for name in state.cordoned if name != node)
-        move = MovePod(
-            pod.key, node, winners[0], self._movable.price(pod) or Price.HARMLESS, others
-        )
-        cluster = self._scheduler.bind(view, cluster, winners[0])
+        other_cordons = tuple(name for name in state.cordoned if name != node)
+        price = self._movable.price(pod) or Price.HARMLESS
+        move = MovePod(pod.key, node, best_nodes[0], price, other_cordons)
+        cluster = self._scheduler.bind(replacement, cluster, best_nodes[0])
         return replace(state, cluster=cluster, moves=(*state.moves, move))
 
-    def _winners(self, pod: PodView, cluster: ClusterView) -> tuple[str, ...]:
+    def _best_nodes(self, pod: PodView, cluster: ClusterView) -> tuple[str, ...]:
+        """Return the nodes with the highest score for the pod; empty if it fits none."""
         attempt = quick_attempt(pod, cluster, self._scheduler)
         return attempt.winners if attempt.outcome is FilterResult.FITS else ()
 
     def _with_waiting_placed(self, state: _State, node: str) -> _State:
-        """Let the waiting pods take the freed node, those of others first."""
+        """Return the state after Pending pods have taken the freed node, the competitors first."""
         cluster = state.cluster
         placed = dict(state.placed)
         waiting = []
         for pod in self._competitors:
-            if pod.key not in placed and self._takes(pod, cluster, cluster.nodes[node]):
+            if pod.key not in placed and self._would_take_node(pod, cluster, cluster.nodes[node]):
                 cluster = self._scheduler.bind(pod, cluster, node)
                 placed[pod.key] = node
         for pod in state.waiting:
+            # The move of a suspect can also open another node than the freed one.
             may_fit = self._suspects or cluster.nodes[node].has_room_for(pod)
-            if may_fit and (winners := self._winners(pod, cluster)):
-                cluster = self._scheduler.bind(pod, cluster, winners[0])
-                placed[pod.key] = winners[0]
+            if may_fit and (best_nodes := self._best_nodes(pod, cluster)):
+                cluster = self._scheduler.bind(pod, cluster, best_nodes[0])
+                placed[pod.key] = best_nodes[0]
             else:
                 waiting.append(pod)
         return replace(state, cluster=cluster, waiting=tuple(waiting), placed=tuple(placed.items()))
 
-    def _takes(self, competitor: PodView, cluster: ClusterView, node: NodeView) -> bool:
+    def _would_take_node(self, competitor: PodView, cluster: ClusterView, node: NodeView) -> bool:
+        """Return whether a competitor that fitted no node before the moves now fits this one."""
         return takes_node(competitor, node, cluster, self._start.cluster, self._scheduler)

@@ -1,8 +1,12 @@
-"""Sums of free resources, which show cheaply where moves of pods cannot help."""
+"""Cheap checks, from free resources alone, that show where moving pods cannot help.
+
+To make room for a Pending pod, a search evicts running pods and schedules their replacements. That
+is slow, so it first asks simpler questions here, such as "does any other node have 2 cpu free?".
+A "no" is final. A "yes" still has to be confirmed by the scheduler.
+"""
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from itertools import islice
 
 from kschedx.advice.remedies.moves.removals import spare_amount
 from kschedx.base.work import Units, charge_work
@@ -18,77 +22,90 @@ class SpareRoom:
 
     def __init__(self, cluster: ClusterView) -> None:
         self._cluster = cluster
-        self._open: dict[str, frozenset[str]] = {}
-        self._by_access: dict[int, frozenset[str]] = {}
+        self._open_nodes_by_pod: dict[str, frozenset[str]] = {}
+        self._open_nodes_by_access: dict[int, frozenset[str]] = {}
 
     def open_nodes(self, pod: PodView) -> frozenset[str]:
-        """Return the nodes that the pod's labels and tolerations allow."""
-        if pod.key not in self._open:
-            # Equal sets are one object, so that no look-up compares their names.
+        """Return the names of the nodes that the pod selects and tolerates, even full ones."""
+        if pod.key not in self._open_nodes_by_pod:
             target_pools = TargetPools(pod.pod, self._cluster)
-            if (access := id(target_pools.access)) not in self._by_access:  # the cluster keeps it
-                equal = (
-                    each for each in self._by_access.values() if each == target_pools.open_nodes
-                )
-                self._by_access[access] = next(equal, target_pools.open_nodes)
-            self._open[pod.key] = self._by_access[access]
-        return self._open[pod.key]
+            # Pods with equal selectors and tolerations share one `access` object. The cluster
+            # caches that object, so its id is not reused.
+            access_id = id(target_pools.access)
+            if access_id not in self._open_nodes_by_access:
+                # The sets are keys of caches. If equal sets are one object, a look-up does not
+                # have to compare their names.
+                known_sets = self._open_nodes_by_access.values()
+                equal_sets = (names for names in known_sets if names == target_pools.open_nodes)
+                self._open_nodes_by_access[access_id] = next(equal_sets, target_pools.open_nodes)
+            self._open_nodes_by_pod[pod.key] = self._open_nodes_by_access[access_id]
+        return self._open_nodes_by_pod[pod.key]
 
     def has_place(self, pod: PodView, source: str, cluster: ClusterView) -> bool:
-        """Return whether an open node other than `source` has room for the pod."""
+        """Return whether the pod has room on a node that it may use, other than node `source`."""
         needs = self.open_nodes(pod), frozenset(pod.requests.items())
-        return any(name != source for name in cluster.cached_for_pods(_roomy_nodes, needs))
+        return any(name != source for name in cluster.cached_for_pods(_find_nodes_with_room, needs))
 
     def may_suffice(
         self, waiting: Sequence[PodView], nodes: Iterable[str], may_move: Callable[[PodView], bool]
     ) -> bool:
         """Return False if no moves that begin on these nodes can make room for the waiting pods.
 
-        Moves free nothing in total, and the first pod to move needs room that is free now.
+        Two things are needed. Moves only shift the free room, so the reachable nodes together must
+        already have enough of it. And the first pod to move needs a node that has room now.
         """
         lacking = Counter({PODS: len(waiting)})
         for pod in waiting:
             lacking.update(pod.requests)
-        can_begin = False
-        for node in self._within_reach(nodes, may_move):
+        has_first_move = False
+        for node in self._reachable_nodes(nodes, may_move):
             charge_work(Units.NODE_OR_POD_PASSED * len(node.pods))
-            for name in lacking:
-                lacking[name] -= max(spare_amount(node, name), 0)
-            can_begin = can_begin or any(
+            for resource in lacking:
+                lacking[resource] -= max(spare_amount(node, resource), 0)
+            has_first_move = has_first_move or any(
                 self.has_place(pod, node.name, self._cluster) and may_move(pod) for pod in node.pods
             )
-            if can_begin and not +lacking:
+            if has_first_move and all(amount <= 0 for amount in lacking.values()):
                 return True
         return False
 
-    def _within_reach(
+    def _reachable_nodes(
         self, nodes: Iterable[str], may_move: Callable[[PodView], bool]
     ) -> Iterator[NodeView]:
-        """Yield these nodes, and the schedulable ones to which pods may move from there on."""
-        reached = list(dict.fromkeys(nodes))
-        known = {*reached, *self._cluster.cordoned}
-        followed = set[frozenset[str]]()
-        for name in reached:  # the list grows meanwhile
-            yield (node := self._cluster.nodes[name])
+        """Yield these nodes, and the uncordoned nodes that a chain of moves from them can reach."""
+        queue = list(dict.fromkeys(nodes))
+        seen_names = {*queue, *self._cluster.cordoned}
+        seen_sets: set[frozenset[str]] = set()
+        for name in queue:  # A breadth-first search: the loop appends to the list.
+            node = self._cluster.nodes[name]
+            yield node
             for pod in node.pods:
-                if (names := self.open_nodes(pod)) not in followed and may_move(pod):
-                    followed.add(names)
-                    reached += sorted(names - known)
-                    known |= names
+                destinations = self.open_nodes(pod)
+                if destinations not in seen_sets and may_move(pod):
+                    seen_sets.add(destinations)
+                    queue += sorted(destinations - seen_names)
+                    seen_names |= destinations
 
 
-def _roomy_nodes(
+def _find_nodes_with_room(
     cluster: ClusterView, needs: tuple[frozenset[str], frozenset[tuple[str, int]]]
 ) -> list[str]:
-    """Return up to two of these nodes that are not cordoned and have these amounts free."""
+    """Return the names of up to two uncordoned nodes that have room for a pod.
+
+    `needs` holds the names of the nodes that the pod may use, and its requests. Two nodes are
+    enough to tell whether there is one besides the pod's own.
+    """
     charge_work(Units.NODE_OR_POD_PASSED * len(cluster.nodes))
-    names, amounts = needs
-    nodes = (node for name, node in cluster.nodes.items() if name in names)
-    roomy = (
-        node.name
-        for node in nodes
-        if all(node.free(name) >= amount for name, amount in amounts if amount)
-        and len(node.pods) < node.allocatable.get(PODS, 0)
-        and not node.node.spec.unschedulable
-    )
-    return list(islice(roomy, 2))
+    names, requests = needs
+    roomy: list[str] = []
+    for name, node in cluster.nodes.items():
+        if (
+            name in names
+            and all(node.free(resource) >= amount for resource, amount in requests if amount)
+            and len(node.pods) < node.allocatable.get(PODS, 0)
+            and not node.node.spec.unschedulable
+        ):
+            roomy.append(node.name)
+            if len(roomy) > 1:
+                break
+    return roomy

@@ -1,7 +1,7 @@
-"""How many new nodes the waiting pods need. Each number is replayed with the scheduler.
+"""Computes how many new nodes the Pending pods need, for a fix such as "add 3 nodes like n1".
 
-The pods are scheduled on new nodes, with the DaemonSet pods that these get, until one node fewer
-would leave a pod Pending. Pods that need a zone get their nodes there.
+The scheduler is replayed on copies of a node, with the DaemonSet pods that these would get, until
+one node fewer would leave a pod Pending. Pods that need a certain zone get their nodes there.
 
 Among many empty nodes, the scheduler spreads small pods, and large ones then find no room. If it
 takes fewer nodes to add them one at a time, the fix has both numbers.
@@ -32,7 +32,7 @@ from kschedx.replay.simulate.placing import (
 )
 
 _MAX_CHECKED_KINDS: Final = 300
-"""The number of kinds of other waiting pods that are checked against a new node."""
+"""How many groups of identical waiting pods are checked against a new node, the largest first."""
 
 
 class NodePlan(Record):
@@ -49,35 +49,40 @@ class NodePlan(Record):
 def find_competitors(
     node: AddNode, pods: Sequence[PodView], cluster: ClusterView, scheduler: Scheduler
 ) -> list[PodView]:
-    """Return the other waiting pods that fit no node now, and would compete for the new one.
+    """Return the waiting pods besides `pods` that fit no node now, and would fit the new `node`.
 
-    Nobody buys larger nodes than the pool's for pods that one more of the usual ones would take.
+    If the new node is larger than the one that it copies, pods that would also fit a plain copy are
+    left out. Nobody would buy more of the larger nodes for them.
     """
     if Ability.FILTER_NODE not in scheduler.abilities:
         return []
-    known = {pod.key for pod in pods}
-    empty = node.empty_node(cluster)
-    usual = replace(node, room=()).empty_node(cluster) if node.room else None
-    kinds: dict[str, list[PodView]] = {}
+    own_keys = {pod.key for pod in pods}
+    empty_node = node.empty_node(cluster)
+    plain_copy = replace(node, room=()).empty_node(cluster) if node.room else None
+    groups: dict[str, list[PodView]] = {}
     for key, pod in cluster.waiting.items():
-        if key not in known and may_use(pod, empty) and not (usual and may_use(pod, usual)):
-            kinds.setdefault(scheduler.equivalence_key(pod), []).append(pod)
-    if not kinds:
+        if key in own_keys or not may_use(pod, empty_node):
+            continue
+        if not (plain_copy and may_use(pod, plain_copy)):
+            groups.setdefault(scheduler.equivalence_key(pod), []).append(pod)
+    if not groups:
         return []
-    larger = replace(node, count=1).apply_to_cluster(cluster)
 
-    largest = sorted(kinds.values(), key=len, reverse=True)[:_MAX_CHECKED_KINDS]
-    new = larger.nodes[node.name]
-    competing = (
-        alike for alike in largest if takes_node(alike[0], new, larger, cluster, scheduler)
-    )
-    return [pod for alike in competing for pod in alike]
+    grown_cluster = replace(node, count=1).apply_to_cluster(cluster)
+    largest_groups = sorted(groups.values(), key=len, reverse=True)[:_MAX_CHECKED_KINDS]
+    new_node = grown_cluster.nodes[node.name]
+    competitors = []
+    for group in largest_groups:
+        # The scheduler treats the pods of a group identically, so one of them stands for all.
+        if takes_node(group[0], new_node, grown_cluster, cluster, scheduler):
+            competitors.extend(group)
+    return competitors
 
 
 def takes_node(
     pod: PodView, node: NodeView, cluster: ClusterView, before: ClusterView, scheduler: Scheduler
 ) -> bool:
-    """Return whether a waiting pod that has fit no node `before` a change now fits this one."""
+    """Return whether a waiting pod fits `node` in `cluster`, and fitted no node in `before`."""
     if not may_use(pod, node) or scheduler.hold_verdict(pod, cluster) is not None:
         return False
     rules = scheduler.rules_if_tried(pod, cluster)
@@ -85,24 +90,28 @@ def takes_node(
 
 
 def fits_now(pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> bool:
-    """Return whether the pod fits a node. Most waiting pods need no replay to tell."""
+    """Return whether the pod fits any node of the cluster."""
     names = TargetPools(pod.pod, cluster).open_nodes
-    most = cluster.cached_for_pods(_most_free, names)
-    if any(need > most.get(name, 0) for name, need in pod.requests.items()):
+    # Most waiting pods ask for more than any node has free, which needs no run of the filters.
+    most_free = cluster.cached_for_pods(_largest_free_amounts, names)
+    if any(need > most_free.get(resource, 0) for resource, need in pod.requests.items()):
         return False
-    roomy = [node for name in names if (node := cluster.nodes[name]).has_room_for(pod)]
-    if not roomy or Ability.FILTER_NODE not in scheduler.abilities:
-        return bool(roomy)
+    nodes_with_room = [node for name in names if (node := cluster.nodes[name]).has_room_for(pod)]
+    if not nodes_with_room or Ability.FILTER_NODE not in scheduler.abilities:
+        return bool(nodes_with_room)
     rules = scheduler.rules_if_tried(pod, cluster)
-    return rules is not None and any(map(rules.fits, roomy))
+    return rules is not None and any(map(rules.fits, nodes_with_room))
 
 
-def _most_free(cluster: ClusterView, nodes: frozenset[str]) -> Mapping[str, int]:
-    most: dict[str, int] = {}
-    for node in map(cluster.nodes.__getitem__, nodes):
-        for name, size in node.allocatable.items():
-            most[name] = max(most.get(name, 0), size - node.requested.get(name, 0))
-    return most
+def _largest_free_amounts(cluster: ClusterView, names: frozenset[str]) -> Mapping[str, int]:
+    """Return for each resource the largest amount that is free on any one of these nodes."""
+    largest: dict[str, int] = {}
+    for name in names:
+        node = cluster.nodes[name]
+        for resource, allocatable in node.allocatable.items():
+            free = allocatable - node.requested.get(resource, 0)
+            largest[resource] = max(largest.get(resource, 0), free)
+    return largest
 
 
 def plan_nodes(
@@ -113,40 +122,59 @@ def plan_nodes(
     Pods that need another zone of the node's pool get their nodes there.
     """
     placer = _Placer(node, pods, cluster, scheduler)
-    least = _least_count(node.empty_node(cluster), pods)
-    if placer.is_too_slow(least):
+    lower_bound = _lower_bound_on_nodes(node.empty_node(cluster), pods)
+    if placer.is_too_slow(lower_bound):
         keys = frozenset(pod.key for pod in pods)
-        return NodePlan((replace(node, count=least),), keys, is_estimate=True)
-    counts = {placer.models[0]: 1 if placer.models[1:] else least}
-    before: Mapping[AddNode, int] = {}
-    # The scheduler spreads pods over all nodes that exist, so more nodes change the whole result.
-    while counts != before:
-        before = dict(counts)
+        return NodePlan((replace(node, count=lower_bound),), keys, is_estimate=True)
+
+    # First add nodes until no further one helps. The scheduler spreads pods over all nodes that
+    # exist, so more nodes change the whole result, and all pods are placed again.
+    has_several_zones = len(placer.models) > 1
+    counts = {placer.models[0]: 1 if has_several_zones else lower_bound}
+    earlier_counts: Mapping[AddNode, int] = {}
+    while counts != earlier_counts:
+        earlier_counts = dict(counts)
         placed = placer.place(counts, grow=True)
+
+    # Then take nodes away for as long as the same pods are placed.
     for model in reversed(list(counts)):
         while counts[model] and sum(counts.values()) > 1:
             fewer = {**counts, model: counts[model] - 1}
-            if not placed <= placer.place(fewer, grow=False):
+            if not placed.issubset(placer.place(fewer, grow=False)):
                 break
             counts = fewer
+
     edits = tuple(replace(model, count=count) for model, count in counts.items() if count)
-    if len(edits) == 1 and edits[0].count > least + 1:
-        count = placer.count_one_by_one(edits[0], placed)
-        if count < edits[0].count:
-            edits = (replace(edits[0], count=count, count_at_once=edits[0].count),)
+    # A number well above the bound suggests that the spreading of pods has wasted room.
+    if len(edits) == 1 and edits[0].count > lower_bound + 1:
+        edit = edits[0]
+        count_one_by_one = placer.count_one_by_one(edit, placed)
+        if count_one_by_one < edit.count:
+            edits = (replace(edit, count=count_one_by_one, count_at_once=edit.count),)
     return NodePlan(edits, placed)
 
 
-def _least_count(node: NodeView, pods: Sequence[PodView]) -> int:
-    """Return a number of such nodes below which the pods' requests cannot fit."""
-    fitting = [pod for pod in pods if node.has_room_for(pod)]
-    counts = [1]
-    for name in node.allocatable:
-        free = spare_amount(node, name)
-        requests = (1 if name == PODS else pod.requests.get(name, 0) for pod in fitting)
+def _lower_bound_on_nodes(node: NodeView, pods: Sequence[PodView]) -> int:
+    """Return how many copies of an empty node the pods need at least, by their requests alone.
+
+    Pods that are too large for the node are ignored.
+    """
+    fitting_pods = [pod for pod in pods if node.has_room_for(pod)]
+    bounds = [1]
+    for resource in node.allocatable:
+        free = spare_amount(node, resource)
+        requests = (
+            1 if resource == PODS else pod.requests.get(resource, 0) for pod in fitting_pods
+        )
         if needs := [amount for amount in requests if amount > 0]:
-            counts += -(-sum(needs) // free), -(-len(needs) // (free // min(needs)))
-    return max(counts)
+            bounds.append(_divide_rounding_up(sum(needs), free))
+            max_pods_per_node = free // min(needs)
+            bounds.append(_divide_rounding_up(len(needs), max_pods_per_node))
+    return max(bounds)
+
+
+def _divide_rounding_up(dividend: int, divisor: int) -> int:
+    return -(-dividend // divisor)
 
 
 class _Placer:
@@ -158,73 +186,87 @@ class _Placer:
         self._cluster = cluster
         self._scheduler = scheduler
         self._pods = in_queue_order(pods)
-        kinds = {scheduler.equivalence_key(pod): pod for pod in pods}.values()
-        # A pod that no old node takes can only get there through rules that span nodes.
+        distinct_pods = {scheduler.equivalence_key(pod): pod for pod in pods}.values()
+        # The existing nodes matter only if a pod fits one, or has a rule that spans nodes, such as
+        # a topology spread. Otherwise the replays leave them out, which is faster.
         uses_old_nodes = any(
             scheduler.reads_beyond_node(pod, cluster) or fits_now(pod, cluster, scheduler)
-            for pod in kinds
+            for pod in distinct_pods
         )
         self._start = cluster if uses_old_nodes else cluster.with_only([])
         self.models = [node]
-        """The kinds of new nodes: the given one, and its copies in the other zones of its pool."""
-        if any(needs_zone(pod.pod, cluster) for pod in kinds):
-            zone = dict(node.labels).get(ZONE) or cluster.nodes[node.like].labels.get(ZONE)
-            left_out = {zone, *dead_zones(cluster.snapshot.all(Node))}
-            others = (z for z in pools_of(cluster).by_node[node.like].zones if z not in left_out)
-            self.models = [replace(node, in_zone=True), *map(node.for_zone, others)]
+        """The kinds of nodes to add: just `node`, or one for each zone if the pods need zones."""
+        if any(needs_zone(pod.pod, cluster) for pod in distinct_pods):
+            own_zone = dict(node.labels).get(ZONE) or cluster.nodes[node.like].labels.get(ZONE)
+            skipped_zones = {own_zone, *dead_zones(cluster.snapshot.all(Node))}
+            pool = pools_of(cluster).by_node[node.like]
+            other_zones = (zone for zone in pool.zones if zone not in skipped_zones)
+            self.models = [replace(node, in_zone=True), *map(node.for_zone, other_zones)]
 
     def is_too_slow(self, new_nodes: int) -> bool:
-        """Return whether one replay of all pods is more work than a number is worth."""
+        """Return whether scheduling all pods once, with this many new nodes, is too much work."""
         nodes = len(self._start.nodes) + new_nodes
         return work_to_place(len(self._pods), nodes) > MAX_EXTRA_WORK
 
     def place(self, counts: dict[AddNode, int], *, grow: bool) -> frozenset[str]:
-        """Return the pods that get a node. With `grow`, add to `counts` what the others need."""
+        """Return the keys of the pods that get a node, if `counts` nodes of each kind are added.
+
+        With `grow`, a pod that fits nowhere gets a further node, which is added to `counts`.
+        """
         cluster = self._start
         for model, count in counts.items():
             names = replace(model, count=count).names
             cluster = cluster.with_objects(model.objects(names, self._cluster))
         waiting = self._pods
-        placed = set[str]()
+        placed: set[str] = set()
         while waiting:
             for pod in waiting:
-                after = bind_to_best(pod, cluster, self._scheduler)
-                if after is None and grow:
-                    after = self._bind_to_new_node(pod, cluster, counts)
-                if after is not None:
-                    cluster = after
+                with_pod = bind_to_best(pod, cluster, self._scheduler)
+                if with_pod is None and grow:
+                    with_pod = self._bind_to_new_node(pod, cluster, counts)
+                if with_pod is not None:
+                    cluster = with_pod
                     placed.add(pod.key)
-            left = [pod for pod in waiting if pod.key not in placed]
-            # A pod that has got a node can even out a spread, and so make room for an earlier one.
-            waiting = left if len(left) < len(waiting) and self._start.nodes else []
+            still_waiting = [pod for pod in waiting if pod.key not in placed]
+            # A placed pod can even out a topology spread, and so open a node for a pod that was
+            # tried before it. If the existing nodes were left out, no pod has such a rule.
+            is_worth_retrying = len(still_waiting) < len(waiting) and self._start.nodes
+            waiting = still_waiting if is_worth_retrying else []
         return frozenset(placed)
 
     def count_one_by_one(self, node: AddNode, keys: frozenset[str]) -> int:
-        """Return how many of these nodes the pods need if each fills up before the next comes.
+        """Return how many nodes the pods with these keys need, if each fills before the next joins.
 
-        Among many empty nodes, the scheduler spreads small pods, and large ones then find no room.
+        The result is at most `node.count`.
         """
         cluster = self._start
         waiting = [pod for pod in self._pods if pod.key in keys]
         for count, name in enumerate(node.names, start=1):
             cluster = cluster.with_objects(node.objects([name], self._cluster))
-            left: list[PodView] = []
+            still_waiting = []
             for pod in waiting:
                 has_room = cluster.nodes[name].has_room_for(pod)
-                after = bind_to_best(pod, cluster, self._scheduler) if has_room else None
-                cluster = after or cluster
-                left = left if after else [*left, pod]
-            if not (waiting := left):
+                with_pod = bind_to_best(pod, cluster, self._scheduler) if has_room else None
+                if with_pod:
+                    cluster = with_pod
+                else:
+                    still_waiting.append(pod)
+            if not still_waiting:
                 return count
+            waiting = still_waiting
         return node.count
 
     def _bind_to_new_node(
         self, pod: PodView, cluster: ClusterView, counts: dict[AddNode, int]
     ) -> ClusterView | None:
+        """Return the cluster with one more node and the pod placed; None if no new node helps.
+
+        The new node is added to `counts`.
+        """
         for model in self.models:
-            more = replace(model, count=counts.get(model, 0) + 1)
-            larger = cluster.with_objects(model.objects(more.names[-1:], self._cluster))
-            if (after := bind_to_best(pod, larger, self._scheduler)) is not None:
-                counts[model] = more.count
-                return after
+            one_more = replace(model, count=counts.get(model, 0) + 1)
+            grown_cluster = cluster.with_objects(model.objects(one_more.names[-1:], self._cluster))
+            if (with_pod := bind_to_best(pod, grown_cluster, self._scheduler)) is not None:
+                counts[model] = one_more.count
+                return with_pod
         return None

@@ -1,4 +1,9 @@
-"""The steps that get a pod a larger machine or a suitable node group, and are not simulated."""
+"""Advice on getting a Pending pod a suitable machine, where no simulation can test the result.
+
+Examples are "raise the cloud's quota" and "add a NodePool with this label". Each is a `ManualStep`:
+an action in words, with a command or a diff if one is known, and a check of whether it has worked.
+`Evidence` is what is known about the pod, and its `scale_up` says how the autoscaler reacts to it.
+"""
 
 from collections.abc import Iterator
 from functools import partial
@@ -63,17 +68,20 @@ from kschedx.model.snapshot.group_members import group_creator
 from kschedx.replay.autoscalers.reasons import Reason, Why
 from kschedx.replay.autoscalers.scale_up import Obstacle
 
-_ADDS_NODE: Final = "the autoscaler can add a node for the pod"
+_RESULT_NODE_IS_ADDED: Final = "the autoscaler can add a node for the pod"
 
 
 def machine_steps(evidence: Evidence) -> Iterator[ManualStep]:
-    """Yield what stands for a new node in a cluster on one computer, such as kind."""
+    """Yield the advice to enlarge the machine of a cluster on one computer, such as kind.
+
+    It applies if the pod lacks nothing but cpu or memory.
+    """
     shortage = evidence.shortage
     if shortage is None or shortage.others or not is_one_computer(evidence.cluster):
         return
     if {CPU, MEMORY}.issuperset(shortage.resources):
         yield ManualStep(
-            (f"Give the machine or VM that runs the cluster more {join_names(shortage.resources)}"),
+            f"Give the machine or VM that runs the cluster more {join_names(shortage.resources)}",
             (Row(Label.HARM, "usually restarts the cluster"),),
             result="the node has more room for the pod",
             remedy=RemedyKind.ADD_MACHINES,
@@ -81,131 +89,160 @@ def machine_steps(evidence: Evidence) -> Iterator[ManualStep]:
 
 
 def node_group_steps(evidence: Evidence, proposer: Proposer) -> Iterator[ManualStep]:
-    """Yield advice to add a matching node group, if the autoscaler has or gets none."""
+    """Yield at most one step that lets the autoscaler add a node for the pod.
+
+    `proposer` has the pod's diagnosis, and knows which edits suit that diagnosis.
+    """
     scale_up = evidence.scale_up
-    confirm = describe_command(evidence.pod)
-    look_for = "a new event of the autoscaler that announces a node"
-    step = partial(ManualStep, result=_ADDS_NODE, confirm=confirm, look_for=look_for)
+    make_step = partial(
+        ManualStep,
+        result=_RESULT_NODE_IS_ADDED,
+        confirm=describe_command(evidence.pod),
+        look_for="a new event of the autoscaler that announces a node",
+    )
     if scale_up is None or is_outside_node_pools(evidence):
         return
-    has_fix = has_pool_fix(evidence)
+    has_tested_fix = has_pool_fix(evidence)
     if scale_up.obstacle in (Obstacle.NO_MACHINE, Obstacle.QUOTA):
-        if not (has_fix or isinstance(proposer.diagnosis, AutoscalerHeldBack)):  # that has the step
+        # The diagnosis AutoscalerHeldBack already comes with this step.
+        if not (has_tested_fix or isinstance(proposer.diagnosis, AutoscalerHeldBack)):
             action = OBSTACLE_STEPS[scale_up.obstacle]
-            found = step(action, remedy=RemedyKind.RAISE_LIMIT, repairs_cause=True)
-            found = with_node_pool_remedy(found, scale_up, evidence)
-            yield for_quota(found, scale_up, evidence)
+            step = make_step(action, remedy=RemedyKind.RAISE_LIMIT, repairs_cause=True)
+            step = with_node_pool_remedy(step, scale_up, evidence)
+            yield for_quota(step, scale_up, evidence)
     elif creator := _awaited_group_creator(evidence, proposer):
         yield advise_waiting(f"Wait a few minutes, as {creator} may create a node group for it")
     elif scale_up.event is None:
-        new = tuple(map(AddNode.of, islice(evidence.cluster.nodes.values(), 1)))
-        if not has_fix and scale_up.unsuitable_pool and proposer.allows(new):
-            found = step(pool_advice(scale_up), remedy=RemedyKind.NEW_POOL)
-            yield with_node_pool_remedy(found, scale_up, evidence)
-    elif taint := scale_up.event.taint:
-        which = taint if scale_up.event.taint_key else f"the {scale_up.groups}'s taint"
-        action = f"Add a toleration for {which}, if the pod may use such nodes"
-        other = f"removing the taint from the {scale_up.groups} instead opens it to all pods"
-        notes = (Row(Label.NOTE, other, is_detail=True),)
-        tolerate = step(
-            action,
-            notes,
+        # A copy of any node will do, to ask whether new nodes suit the diagnosis at all.
+        any_new_node = tuple(map(AddNode.of, islice(evidence.cluster.nodes.values(), 1)))
+        if not has_tested_fix and scale_up.unsuitable_pool and proposer.allows(any_new_node):
+            step = make_step(pool_advice(scale_up), remedy=RemedyKind.NEW_POOL)
+            yield with_node_pool_remedy(step, scale_up, evidence)
+    elif scale_up.event.taint:
+        # The autoscaler's event says that only taints keep the pod off its node groups.
+        taint_key = scale_up.event.taint_key
+        taint = scale_up.event.taint if taint_key else f"the {scale_up.groups}'s taint"
+        note = f"removing the taint from the {scale_up.groups} instead opens it to all pods"
+        step = make_step(
+            f"Add a toleration for {taint}, if the pod may use such nodes",
+            (Row(Label.NOTE, note, is_detail=True),),
             remedy=RemedyKind.ADD_TOLERATION,
             repairs_cause=True,
             in_template=True,
         )
-        diff = toleration_diff(evidence, scale_up.event.taint_key or "TAINT_KEY")
-        yield replace(tolerate, diff=diff)
+        yield replace(step, diff=toleration_diff(evidence, taint_key or "TAINT_KEY"))
     elif scale_up.event.mismatch:
-        group = f"a {scale_up.groups} that suits the pod's {scale_up.event.mismatch}"
-        tags = "a group without nodes needs node-template tags that name its labels"
-        is_tagged = scale_up.autoscaler == CLUSTER_AUTOSCALER and scale_up.event.names_selector
-        yield step(
-            f"Give {scale_up.autoscaler} {group}",
-            (Row(Label.NOTE, tags),) if is_tagged else (),
+        # The event names requirements of the pod that no node group meets.
+        note = "a group without nodes needs node-template tags that name its labels"
+        may_lack_tags = scale_up.autoscaler == CLUSTER_AUTOSCALER and scale_up.event.names_selector
+        yield make_step(
+            f"Give {scale_up.autoscaler} a {scale_up.groups} "
+            f"that suits the pod's {scale_up.event.mismatch}",
+            (Row(Label.NOTE, note),) if may_lack_tags else (),
             remedy=RemedyKind.NEW_POOL,
             repairs_cause=True,
         )
 
 
 def _awaited_group_creator(evidence: Evidence, proposer: Proposer) -> str:
-    """Return the cloud feature that creates node groups, if it may still do so for this pod."""
+    """Return the cloud feature that may yet create a node group for the pod; empty if none may.
+
+    An example is "GKE Autopilot". It is worth waiting for only in the pod's first minutes.
+    """
     scale_up = evidence.scale_up
-    is_due = evidence.shortage is not None and (evidence.waited_seconds or 0) <= RETRY_SECONDS
-    if not (is_due and scale_up and scale_up.undecided) or any(proposer.edits(evidence)):
+    is_new_shortage = (
+        evidence.shortage is not None and (evidence.waited_seconds or 0) <= RETRY_SECONDS
+    )
+    if not (is_new_shortage and scale_up and scale_up.undecided) or any(proposer.edits(evidence)):
         return ""
     return group_creator([view.node for view in evidence.cluster.nodes.values()])
 
 
-# The exact edits and Checks of Karpenter's objects for advice that no replay can test.
+# Diffs and checks for Karpenter's objects. Words in capitals are for the user to fill in.
 
-_SUBNET: Final = "SUBNET_IN_ZONE"
+_SUBNET_PLACEHOLDER: Final = "SUBNET_IN_ZONE"
 _CHOICE_OF_MACHINES: Final = (INSTANCE_TYPE, *FAMILY_LABELS, *SIZE_LABELS, ZONE)
 """The labels by which a NodePool narrows its machines, the narrowest first."""
-_SWITCHED_OFF: Final = Row(Label.ASK, "whoever set it to 0, which switches the NodePool off")
+_ASK_WHO_SWITCHED_OFF: Final = Row(
+    Label.ASK, "whoever set it to 0, which switches the NodePool off"
+)
 
 
 def with_node_pool_remedy(
     step: ManualStep, scale_up: ScaleUpReport, evidence: Evidence
 ) -> ManualStep:
-    """Add the edit that removes the obstacle of the pod's NodePool, or the Check that finds it."""
+    """Return the step with a diff that lets the pod's Karpenter NodePool add a node.
+
+    If the NodePool is not ready, the step gets a check of its node class instead. The step is
+    unchanged if no single NodePool is concerned, or if no diff is known.
+    """
     forecast = scale_up.forecast
     snapshot = evidence.snapshot
+    # `nearest` is the replayed result of the NodePool that comes closest to adding a node. It is
+    # not used if an event of the autoscaler corrects or adds to the replay.
     nearest = None if scale_up.event else forecast.nearest
-    names = [nearest.name] if nearest else [each.name for each in forecast.own_pools if each.suits]
-    pool = snapshot.get(NodePool, names[0]) if len(names) == 1 else None
-    if pool is None or scale_up.autoscaler != KARPENTER:
+    names = [nearest.name] if nearest else [pool.name for pool in forecast.own_pools if pool.suits]
+    node_pool = snapshot.get(NodePool, names[0]) if len(names) == 1 else None
+    if node_pool is None or scale_up.autoscaler != KARPENTER:
         return step
     if nearest and nearest.reason and nearest.reason.why is Why.ONCE_READY:
-        ref = pool.spec.template.spec.node_class_ref
-        wanted = "the condition that is not True, and the field that it names"
-        return step.with_check(checks.manifest(ref.kind.lower(), ref.name, wanted))
+        node_class = node_pool.spec.template.spec.node_class_ref
+        look_for = "the condition that is not True, and the field that it names"
+        return step.with_check(checks.manifest(node_class.kind.lower(), node_class.name, look_for))
     if scale_up.obstacle is Obstacle.NO_MACHINE:
-        diff = _more_machines(pool)
-        notes = list[Row]()
+        diff = _diff_for_more_machines(node_pool)
+        notes: list[Row] = []
     else:
-        diff, notes = _edit_against(nearest.reason if nearest else None, pool, evidence)
+        diff, notes = _diff_for_reason(nearest.reason if nearest else None, node_pool, evidence)
     if diff is None:
         return step
-    if source := managed_by(pool, snapshot):
+    if source := managed_by(node_pool, snapshot):
         notes.append(source_row(source))
     return replace(step, diff=diff, notes=(*step.notes, *notes))
 
 
-def _edit_against(
+def _diff_for_reason(
     reason: Reason | None, pool: NodePool, evidence: Evidence
 ) -> tuple[Diff | None, list[Row]]:
+    """Return the diff that removes the `reason` why a NodePool adds no node, and notes on it.
+
+    The diff is None if none is known for that reason.
+    """
     diff = None
     notes = list[Row]()
     match reason:
         case Reason(Why.LIMIT_OF_ZERO, {"resource": str(resource)}):
-            diff = _higher_limit(pool, resource)
-            notes = [_SWITCHED_OFF]
+            diff = _diff_for_higher_limit(pool, resource)
+            notes = [_ASK_WHO_SWITCHED_OFF]
         case Reason(Why.LIMIT | Why.LIMIT_FOR_POD, {"resource": str(resource)}):
-            diff = _higher_limit(pool, resource)
+            diff = _diff_for_higher_limit(pool, resource)
         case Reason(Why.NODE_LIMIT):
-            diff = _higher_limit(pool, "nodes")
+            diff = _diff_for_higher_limit(pool, "nodes")
         case Reason(Why.POD_LABEL_UNDEFINED, {"label": str(key)}):
             label = {key: _required_value(key, evidence.pod)}
             path = "spec.template.metadata.labels"
             diff = diff_of(f"A copy of NodePool {pool.name}", {}, label, path)
         case Reason(Why.POD_LABEL_CLASH, {"label": str(key)}):
-            diff = _copy_with(pool, key, _required_value(key, evidence.pod))
+            diff = _diff_for_copy(pool, key, _required_value(key, evidence.pod))
             notes += [Row(Label.NOTE, "the copy's other requirements must allow such machines")]
         case Reason(Why.NO_SUBNET) | Reason(Why.NOT_FOR_SALE, {"offered": (_, *_)}):
             node_class = pool.spec.template.spec.node_class_ref
             name = f"{node_class.kind} {node_class.name}"
-            diff = field_diff(name, "spec.subnetSelectorTerms", [], [{"id": _SUBNET}])
-            notes += lookup_rows(AWS, _SUBNET, cluster_names(AWS, evidence.cluster))
+            diff = field_diff(name, "spec.subnetSelectorTerms", [], [{"id": _SUBNET_PLACEHOLDER}])
+            notes += lookup_rows(AWS, _SUBNET_PLACEHOLDER, cluster_names(AWS, evidence.cluster))
     return diff, notes
 
 
-def _higher_limit(pool: NodePool, resource: str) -> Diff:
+def _diff_for_higher_limit(pool: NodePool, resource: str) -> Diff:
     before = {resource: pool.spec.limits.get(resource)}
     return diff_of(f"NodePool {pool.name}", before, {resource: "HIGHER_LIMIT"}, "spec.limits")
 
 
-def _copy_with(pool: NodePool, key: str, value: str) -> Diff | None:
+def _diff_for_copy(pool: NodePool, key: str, value: str) -> Diff | None:
+    """Return the diff for a copy of the NodePool that requires another value of a label.
+
+    Return None if the NodePool has no `In` requirement for the label.
+    """
     for rule in pool.spec.template.spec.requirements:
         if (rule.key, rule.operator) == (key, IN):
             path = f"spec.template.spec.requirements[{key}].values"
@@ -213,59 +250,75 @@ def _copy_with(pool: NodePool, key: str, value: str) -> Diff | None:
     return None
 
 
-def _more_machines(pool: NodePool) -> Diff | None:
-    allowed = {each.key: list(each.values) for each in pool.requirements if each.operator == IN}
-    for key in filter(allowed.__contains__, _CHOICE_OF_MACHINES):
-        path = f"spec.template.spec.requirements[{key}].values"
-        return field_diff(f"NodePool {pool.name}", path, allowed[key], [*allowed[key], "ANOTHER"])
+def _diff_for_more_machines(pool: NodePool) -> Diff | None:
+    """Return the diff that widens the NodePool's choice of machines; None if it has no list."""
+    allowed = {rule.key: list(rule.values) for rule in pool.requirements if rule.operator == IN}
+    for key in _CHOICE_OF_MACHINES:
+        if key in allowed:
+            path = f"spec.template.spec.requirements[{key}].values"
+            values = allowed[key]
+            return field_diff(f"NodePool {pool.name}", path, values, [*values, "ANOTHER"])
     return None
 
 
 def _required_value(key: str, pod: Pod) -> str:
-    required = pod.spec.required_nodes
-    terms = required.node_selector_terms if required else ()
-    rules = (each for term in terms for each in term.match_expressions if each.key == key)
-    values = (value for each in rules if each.operator == IN for value in each.values)
-    return pod.spec.node_selector.get(key, next(values, "VALUE"))
+    """Return a value that the pod requires of a node label, or else the placeholder "VALUE"."""
+    if key in pod.spec.node_selector:
+        return pod.spec.node_selector[key]
+    affinity = pod.spec.required_nodes
+    terms = affinity.node_selector_terms if affinity else ()
+    for term in terms:
+        for rule in term.match_expressions:
+            if rule.key == key and rule.operator == IN and rule.values:
+                return rule.values[0]
+    return "VALUE"
 
 
-# The commands in a cloud account for advice that is not simulated, such as a higher quota.
+# Commands for the cloud provider's CLI, such as the request for a higher quota.
 
 
 def for_quota(step: ManualStep, scale_up: ScaleUpReport, evidence: Evidence) -> ManualStep:
-    """Name the cloud's quota in the step, with its commands. Other steps stay as they are."""
+    """Return the step as advice to raise the cloud quota that stops the autoscaler.
+
+    The step is unchanged if the obstacle is not a quota. It gets commands if the cloud is known.
+    """
     if scale_up.obstacle is not Obstacle.QUOTA:
         return step
     nodes = (view.node for view in evidence.cluster.nodes.values())
     node = next(filter(cloud_of, nodes), None)
     name = quota_name(scale_up.failure)
-    needed = needed_limit(scale_up.failure)
-    quota = f"quota {name}".rstrip()
+    needed_vcpus = needed_limit(scale_up.failure)
+    quota = f"quota {name}".rstrip()  # The name is empty if the cloud's error gives none.
     if node is None or (cloud := cloud_of(node)) is None:
         return replace(step, action=f"Raise the {quota} in your cloud account, or free some of it")
+
+    # The values for the placeholders in the cloud's commands.
     names = names_of(cloud, node, evidence.snapshot)
     is_global = bool(cloud.global_quotas) and name.endswith(GLOBAL_QUOTA)
-    place = f" in {names['region']}" if "region" in names and not is_global else ""
-    amount = f" to at least {needed} vCPUs" if needed else ", or free some of it"
-    limit = f"a limit of {needed} or more" if needed else "a higher limit"
     values = {**names, "dimensions": "" if is_global else f"region={names.get('region', 'REGION')}"}
-    # Azure's message has the name of a family as its API has it, but not that of a total.
-    values |= plain_names([("quota_name", name)] if name.endswith("Family") else [])
-    values |= {"new_limit": needed} if needed else {}
+    # Azure's error names the quota of a VM family as its API does, but not a quota for all VMs.
+    if name.endswith("Family"):
+        values |= plain_names([("quota_name", name)])
+    if needed_vcpus:
+        values["new_limit"] = needed_vcpus
     command = cloud_command(cloud.more_quota, values)
-    request = Row(Label.ASK, f"{cloud.name}, which may take days or refuse")
+
+    in_region = f" in {names['region']}" if "region" in names and not is_global else ""
+    how_far = f" to at least {needed_vcpus} vCPUs" if needed_vcpus else ", or free some of it"
+    new_limit = f"a limit of {needed_vcpus} or more" if needed_vcpus else "a higher limit"
+    ask_row = Row(Label.ASK, f"{cloud.name}, which may take days or refuse")
     return replace(
         step,
         command=command,
-        notes=(*step.notes, request, *lookup_rows(cloud, command, values)),
-        action=f"Raise the {cloud.name} {quota}{place}{amount}",
+        notes=(*step.notes, ask_row, *lookup_rows(cloud, command, values)),
+        action=f"Raise the {cloud.name} {quota}{in_region}{how_far}",
         confirm=cloud_command(cloud.global_quotas if is_global else cloud.quotas, names),
-        look_for=f"{limit} for that quota" if name else "a quota whose usage is near its limit",
+        look_for=f"{new_limit} for that quota" if name else "a quota whose usage is near its limit",
     )
 
 
 def higher_maximum_step(nodes: AddNode, evidence: Evidence) -> ManualStep:
-    """Return the step that lets Cluster Autoscaler add these nodes, which a simulation needed."""
+    """Return the step that raises a pool's maximum, so that Cluster Autoscaler adds these nodes."""
     pool = evidence.target_pools.all_pools.by_node[nodes.like]
     name = f"pool {pool.name}" if pool.is_labelled else f"the pool of {nodes.like}"
     count = format_count(nodes.count, "node")
@@ -280,60 +333,72 @@ def higher_maximum_step(nodes: AddNode, evidence: Evidence) -> ManualStep:
 
 
 def for_unknown_maximum(step: ManualStep, like: str, evidence: Evidence) -> ManualStep:
-    """Add the command that raises the maximum of a node's pool, whose limits were not read."""
+    """Return the step with the command that raises the maximum size of a node's pool.
+
+    `like` is the node's name. The present maximum is unknown, so the command has a placeholder. The
+    step is unchanged if the pool is not one of a known cloud.
+    """
     pool = CloudPool.of(like, evidence.cluster)
     if pool is None:
         return step
-    made = pool.fill(step.instructions, (pool.kind.maximum,), {"maximum": "NEW_MAXIMUM"})
+    filled = pool.fill(step.instructions, (pool.kind.maximum,), {"maximum": "NEW_MAXIMUM"})
     look_for = "NEW_MAXIMUM: more than the pool's maxSize"
-    step = replace(step, notes=(*step.notes, *made.hints), command=made.command)
+    step = replace(step, notes=(*step.notes, *filled.hints), command=filled.command)
     return step.with_check(Check(status_command(evidence.cluster), look_for))
 
 
 def with_new_pool(step: ManualStep, nodes: AddNode, evidence: Evidence) -> ManualStep:
-    """Add the command that creates a pool of these nodes, and the change of a selector for it."""
+    """Return the step with the command that creates a pool of these nodes.
+
+    If the pod's selector has to change for the new pool, the step also gets that diff. If no
+    command is known, it gets a check of the present instance types.
+    """
     from kschedx.advice.commands.new_pools import NewPool
 
     pool = NewPool.of(nodes, Wording(evidence.cluster, evidence.pod.namespace, evidence.pod))
     if pool is None:
         look_for = "the present instance type, to choose a larger one"
         return step.with_check(checks.get("nodes", "-L", INSTANCE_TYPE, look_for=look_for))
-    made = pool.fill(step.instructions)
-    selectors = tuple(pool.selector_edits())
-    diff = edit_diff(evidence, *selectors) if selectors else None
-    return replace(step, notes=(*step.notes, *made.hints), command=made.command, diff=diff)
+    filled = pool.fill(step.instructions)
+    selector_edits = tuple(pool.selector_edits())
+    diff = edit_diff(evidence, *selector_edits) if selector_edits else None
+    return replace(step, notes=(*step.notes, *filled.hints), command=filled.command, diff=diff)
 
 
 def more_addresses_step(node: NodeView, evidence: Evidence) -> ManualStep:
     """Return the advice for a node whose IP addresses limit its number of pods."""
-    slots = min(2 * node.allocatable.get(PODS, 0), MAX_PODS_IN_DEFAULT_RANGE)
-    ways = (
-        way for marks, way in MORE_SLOTS.items() if any(k.startswith(marks) for k in node.labels)
-    )
+    slots = node.allocatable.get(PODS, 0)
+    new_slots = min(2 * slots, MAX_PODS_IN_DEFAULT_RANGE)
+    notes = []
+    # The prefixes of the node's labels reveal its provider, which may have another way.
+    for label_prefixes, note in MORE_SLOTS.items():
+        if any(key.startswith(label_prefixes) for key in node.labels):
+            notes.append(Row(Label.NOTE, note))
     step = ManualStep(
         "Use nodes with more addresses for pods, such as those of a new node pool",
-        tuple(Row(Label.NOTE, way) for way in ways),
+        tuple(notes),
         result="each node takes more pods",
         remedy=RemedyKind.NEW_POOL,
     )
-    if slots <= node.allocatable.get(PODS, 0):
+    if new_slots <= slots:
         return step.with_check(checks.node_pods(node.name, "pods that can go"))
-    return with_new_pool(step, replace(AddNode.of(node), room=((PODS, slots),)), evidence)
+    return with_new_pool(step, replace(AddNode.of(node), room=((PODS, new_slots),)), evidence)
 
 
-# The commands that give a cluster with Fargate a profile, or its first node group.
+# Commands for an EKS cluster with Fargate: to create a Fargate profile, or the first node group.
 
 
 def with_first_node_group(step: ManualStep, cluster: ClusterView) -> ManualStep:
-    """Add the command that creates a node group, when there is none to copy."""
-    general = (each for each in AWS.lookups if "pool" not in each.command)
-    cloud = replace(AWS, lookups=(*general, *FIRST_GROUP_LOOKUPS))
+    """Return the step with the command that creates an EKS node group, if none exists to copy."""
+    # A lookup is a command that finds the value of a placeholder. None can read an existing group.
+    cluster_lookups = (lookup for lookup in AWS.lookups if "pool" not in lookup.command)
+    cloud = replace(AWS, lookups=(*cluster_lookups, *FIRST_GROUP_LOOKUPS))
     values = {"new_pool": NEW_POOL, "labels": "", "eks_taints": "", "size": "NODES"}
     return with_cloud_commands(step, cloud, (EKS.create,), cluster, **values, most="NODES")
 
 
 def with_profile(step: ManualStep, namespace: str, cluster: ClusterView) -> ManualStep:
-    """Put the commands that create a profile for a namespace before the step's own command."""
+    """Return the step with commands in front that create a Fargate profile for the namespace."""
     note = Row(Label.NOTE, f"all new pods of namespace {namespace} then go to Fargate")
     step = replace(step, notes=(*step.notes, note))
     names = plain_names([("namespace", namespace)])

@@ -1,4 +1,10 @@
-"""The fewest new nodes, or the moves, with which no pod of a change stays Pending."""
+"""Searches for the new nodes, or the moves of pods, with which a rollout or a drain gets through.
+
+Such a change creates its pods one after the other, so the need cannot be added up beforehand. The
+search simulates the change, makes room for a pod that stays Pending, and simulates it again. Room
+comes from edits: a new node, an uncordon, a higher limit of an autoscaler, or the move of a running
+pod to another node.
+"""
 
 from collections.abc import Callable, Collection, Iterator, Sequence
 from functools import partial
@@ -28,17 +34,17 @@ from kschedx.replay.autoscalers.scale_up import Obstacle
 from kschedx.replay.engine.scheduler import Scheduler
 
 _MAX_ROUNDS: Final = 16
-"""The number of simulations in which nodes are added. Each may double those of one kind."""
+"""How often the search adds room. Each round may double the number of one kind of node."""
 
 
 class Ending(Record):
-    """How a simulation with some edits ends."""
+    """The result of simulating the change with some edits."""
 
     is_solved: bool
     pending: Callable[[], Evidence | None]
-    """The function that replays a pod which stays Pending; it returns None if there is none."""
+    """Returns the evidence on why a pod stays Pending, or None if no pod does."""
     competitor: Pod | None = None
-    """A pod that has taken its place. A node for it helps if none would take the other pod."""
+    """A pod that has taken the Pending pod's room. It gets a new node if the Pending pod cannot."""
 
 
 class MoreRoom(Record, dict=True):
@@ -48,151 +54,191 @@ class MoreRoom(Record, dict=True):
     """The cluster before the simulation."""
     scheduler: Scheduler
     simulate: Callable[[Edits], Ending]
-    """The simulation, which remembers its runs."""
+    """Simulates the change with these edits. It must cache its runs, as the search repeats them."""
     max_nodes: int
     """A number of nodes beyond which more cannot help, such as one for each pod."""
     models: Sequence[str] = ()
-    """The nodes to copy by preference, such as those that the pods have left."""
+    """The names of the nodes to copy by preference, such as those that the pods have left."""
     stay_cordoned: Collection[str] = ()
+    """The nodes that the change closes or removes. None of them is uncordoned."""
     autoscaling: Autoscaling | None = None
     lost_zones: Collection[str] = ()
+    """The zones that fail in the simulation, and so get no new nodes."""
 
     def find(self) -> Edits:
-        """Return the edits; none if no number of nodes helps."""
+        """Return the mildest edits with which the change gets through; () if none are found."""
         edits: Edits = ()
         for _ in range(_MAX_ROUNDS):
             ending = self.simulate(edits)
             if ending.is_solved:
+                # The doubling may have added too many nodes.
                 edits = least(edits, lambda fewer: self.simulate(fewer).is_solved)
-                return tuple(self._with_zone(edit, edits) for edit in edits)
-            edits = self._extend(edits, ending)
+                return tuple(self._tie_to_zone_if_needed(edit, edits) for edit in edits)
+            edits = self._add_room(edits, ending)
             if not edits:
                 break
         return ()
 
-    def _with_zone(self, edit: Edit, edits: Edits) -> Edit:
-        """Tie new nodes to their zone, if they are not enough in another zone of their pool."""
+    def _tie_to_zone_if_needed(self, edit: Edit, edits: Edits) -> Edit:
+        """Return `edit` with `in_zone` set if its new nodes would not help in every zone.
+
+        `edits` is the whole fix. It is simulated with the nodes in each other zone of their pool.
+        """
         if not isinstance(edit, AddNode) or edit.in_zone:
             return edit
         cluster = self.cluster
-        left = (cluster.nodes[name] for name in self.models if name in cluster.nodes)
-        pod = next((p.pod for node in left for p in node.pods if needs_zone(p.pod, cluster)), None)
-        if pod is None:
+        model_nodes = (cluster.nodes[name] for name in self.models if name in cluster.nodes)
+        pods = (view.pod for node in model_nodes for view in node.pods)
+        zonal_pod = next((pod for pod in pods if needs_zone(pod, cluster)), None)
+        if zonal_pod is None:
             return edit
-        zones = set(TargetPools(pod, cluster).all_pools.by_node[edit.like].zones)
-        for zone in sorted(zones - {cluster.nodes[edit.like].labels.get(ZONE), *self.lost_zones}):
-            elsewhere = tuple(edit.for_zone(zone) if each is edit else each for each in edits)
-            if not self.simulate(elsewhere).is_solved:
+        pool_zones = set(TargetPools(zonal_pod, cluster).all_pools.by_node[edit.like].zones)
+        own_zone = cluster.nodes[edit.like].labels.get(ZONE)
+        for zone in sorted(pool_zones - {own_zone, *self.lost_zones}):
+            if not self.simulate(_swap_edit(edits, edit, edit.for_zone(zone))).is_solved:
                 return replace(edit, in_zone=True)
         return edit
 
     def find_moves(self, *, at_any_price: bool) -> Edits:
-        """Return moves of other pods, made beforehand, that leave enough room; none if none do."""
+        """Return moves of other pods to make before the change; () if none are found that help.
+
+        Unless `at_any_price` is set, only moves that do the moved workloads no harm are used.
+        """
         moves: tuple[MovePod, ...] = ()
         while not (ending := self.simulate(moves)).is_solved:
             if moves not in self._searches:
                 self._searches[moves] = self._search_after(moves, ending)
-            if (search := self._searches[moves]) is None:
+            search = self._searches[moves]
+            if search is None:
                 return ()
-            if not (more := (search.best() if at_any_price else search.harmless).moves):
+            plan = search.best() if at_any_price else search.harmless
+            if not plan.moves:
                 return ()
-            beforehand = MoveSearch(search.waiting, self.cluster, self.scheduler)
-            if not (moves := beforehand.in_order([move.pod for move in (*moves, *more)])):
+            # The plan was found in the state in which the change ends. The user moves the pods
+            # before the change, so all moves are replayed in the cluster as it is now.
+            search_before_change = MoveSearch(search.waiting, self.cluster, self.scheduler)
+            moves = search_before_change.in_order([move.pod for move in (*moves, *plan.moves)])
+            if not moves:
                 return ()
         return moves
 
     @cached_property
     def _searches(self) -> dict[Edits, MoveSearch | None]:
+        """The results of `_search_after`, by the moves so far."""
         return {}
 
     def _search_after(self, moves: Sequence[MovePod], ending: Ending) -> MoveSearch | None:
-        """Return the search for further moves, for the pod that stays Pending after these."""
-        left = MAX_HARMLESS_MOVES - len(moves)
-        if not left or (evidence := ending.pending()) is None:
+        """Return a search for further moves, for the pod that is still Pending after `moves`.
+
+        Return None if no pod is Pending, or if no more moves are allowed.
+        """
+        moves_left = MAX_HARMLESS_MOVES - len(moves)
+        if not moves_left or (evidence := ending.pending()) is None:
             return None
-        may_move = partial(self._is_in_place, [move.pod for move in moves])
+        may_move = partial(self._can_move_beforehand, [move.pod for move in moves])
         pods = [evidence.attempt.pod]
-        return MoveSearch(pods, evidence.cluster, self.scheduler, may_move, max_moves=left)
+        return MoveSearch(pods, evidence.cluster, self.scheduler, may_move, max_moves=moves_left)
 
-    def _is_in_place(self, moved: Collection[str], view: PodView) -> bool:
-        """Return whether a pod of the simulation's end was there before, and may stay there."""
-        first = self.cluster.snapshot.get(Pod, view.key)
-        is_same = first is not None and first.metadata.uid == view.pod.metadata.uid
-        node = first.spec.node_name if first is not None else ""
-        return is_same and view.key not in moved and node not in ("", *self.stay_cordoned)
+    def _can_move_beforehand(self, moved_keys: Collection[str], view: PodView) -> bool:
+        """Return whether a pod from the end of the simulation can be moved before the change.
 
-    def _extend(self, edits: Edits, ending: Ending) -> Edits:
-        """Return the edits with room for one more pod; none if no node would take it."""
+        It must run now, on a node that the change does not close, and must not have moved yet.
+        """
+        original = self.cluster.snapshot.get(Pod, view.key)
+        if original is None or original.metadata.uid != view.pod.metadata.uid:
+            return False
+        node = original.spec.node_name
+        return view.key not in moved_keys and node not in ("", *self.stay_cordoned)
+
+    def _add_room(self, edits: Edits, ending: Ending) -> Edits:
+        """Return the edits with more room for the pod that stays Pending; () if nothing helps."""
         if (evidence := ending.pending()) is None:
             return ()
-        if node := self._cordoned_node(evidence):
+        if node := self._node_to_uncordon(evidence):
             return *edits, Uncordon(node)
-        if more := self._with_node_pool_for(evidence, edits):
-            return more
-        more = self._with_node_for(evidence.attempt.pod, evidence.cluster, edits)
-        if more or ending.competitor is None:
-            return more
-        return self._with_node_for(*self.cluster.with_replacement(ending.competitor), edits)
+        if extended := self._with_autoscaler_edit(evidence, edits):
+            return extended
+        extended = self._with_node_for(evidence.attempt.pod, evidence.cluster, edits)
+        if extended or ending.competitor is None:
+            return extended
+        competitor, cluster = self.cluster.with_replacement(ending.competitor)
+        return self._with_node_for(competitor, cluster, edits)
 
-    def _with_node_pool_for(self, evidence: Evidence, edits: Edits) -> Edits:
-        """Return the edits with the change of a pool that the pod then needs; else none."""
+    def _with_autoscaler_edit(self, evidence: Evidence, edits: Edits) -> Edits:
+        """Return the edits plus those that let the autoscaler add the pod's node; () if none do."""
         if self.autoscaling is None:
             return ()
         autoscaler = self.autoscaling.of(evidence.cluster)
-        for fix in node_pool_fixes(evidence.pod, evidence.cluster, autoscaler).items[:1]:
-            return with_later_edits(edits, fix.edits)
+        if karpenter_fixes := node_pool_fixes(evidence.pod, evidence.cluster, autoscaler).items:
+            return with_later_edits(edits, karpenter_fixes[0].edits)
         answer = autoscaler.answer(evidence.pod)
-        full = answer.suitable_groups if answer.obstacle is Obstacle.LIMIT else ()
-        higher = dict.fromkeys(higher_maxima(full, self.max_nodes, self.cluster))
-        return (*edits, *higher) if higher else ()
+        full_groups = answer.suitable_groups if answer.obstacle is Obstacle.LIMIT else ()
+        new_maxima = dict.fromkeys(higher_maxima(full_groups, self.max_nodes, self.cluster))
+        return (*edits, *new_maxima) if new_maxima else ()
 
     def _can_be_added(self, edit: AddNode) -> bool:
+        """Return False for nodes in a failed zone, and for nodes that only the autoscaler adds."""
         if self.cluster.nodes[edit.like].labels.get(ZONE) in self.lost_zones:
             return False
         scaling = self.autoscaling
         return scaling is None or not is_up_to(scaling.of(self.cluster), edit, self.cluster)
 
     def _with_node_for(self, pod: PodView, cluster: ClusterView, edits: Edits) -> Edits:
+        """Return the edits with more nodes of a kind that takes the pod; () if no kind does.
+
+        A kind that the edits already add is preferred, and its number is doubled.
+        """
         added = [edit for edit in edits if isinstance(edit, AddNode)]
-        room = self.max_nodes - sum(edit.count for edit in added)
-        if room <= 0:
+        nodes_left = self.max_nodes - sum(edit.count for edit in added)
+        if nodes_left <= 0:
             return ()
-        for edit in (*added, *filter(self._can_be_added, self._new_kinds(pod))):
-            if not self._takes(edit, pod, cluster):
+        for edit in (*added, *filter(self._can_be_added, self._new_node_choices(pod))):
+            if not self._one_more_node_helps(edit, pod, cluster):
                 continue
-            edit_now = replace(edit, in_zone=edit.in_zone or needs_zone(pod.pod, self.cluster))
-            if edit not in added:
-                if all(edit.name != other.name for other in added):
-                    # A higher maximum adds no node, as no pod waits for it yet.
-                    return *edits, replace(edit_now, by_minimum=True)
-                continue
-            more = replace(edit_now, count=edit.count + min(edit.count, room))
-            return tuple(more if each is edit else each for each in edits)
+            in_zone = edit.in_zone or needs_zone(pod.pod, self.cluster)
+            if edit in added:
+                count = edit.count + min(edit.count, nodes_left)
+                return _swap_edit(edits, edit, replace(edit, in_zone=in_zone, count=count))
+            if all(edit.name != other.name for other in added):
+                # The nodes must be there before the change, when no pod is Pending yet. So an
+                # autoscaler adds them only for a higher minimum, not for a higher maximum.
+                return *edits, replace(edit, in_zone=in_zone, by_minimum=True)
         return ()
 
-    def _cordoned_node(self, evidence: Evidence) -> str:
-        """Return a node that was cordoned before, and has nothing else against the pod."""
+    def _node_to_uncordon(self, evidence: Evidence) -> str:
+        """Return a node that rejects the pod only for a cordon from before the change, or "".
+
+        A node is returned only if none of the nodes that the pod may use is in service.
+        """
         closed = {*self.stay_cordoned, *closed_control_plane(evidence.pod, self.cluster)}
         traces = evidence.attempt.traces
         names = (name for name in self.cluster.cordoned if name in traces and name not in closed)
-        is_only_way = all(group.stage is FunnelStage.STATE for group in evidence.left)
-        return next((name for name in names if is_only_way and only_cordoned(traces[name])), "")
+        # The stage STATE has the nodes that are cordoned, unhealthy, starting or about to go.
+        if not all(group.stage is FunnelStage.STATE for group in evidence.left):
+            return ""
+        return next((name for name in names if only_cordoned(traces[name])), "")
 
-    def _new_kinds(self, pod: PodView) -> Iterator[AddNode]:
+    def _new_node_choices(self, pod: PodView) -> Iterator[AddNode]:
+        """Yield the kinds of nodes that could be added for the pod, copies of `models` first."""
         target_pools = TargetPools(pod.pod, self.cluster)
-        for name in (
-            name for name in dict.fromkeys(self.models) if name in target_pools.open_nodes
-        ):
-            yield from filter(None, [node_like(self.cluster.nodes[name], pod.pod.spec.tolerations)])
+        tolerations = pod.pod.spec.tolerations
+        for name in dict.fromkeys(self.models):
+            if name not in target_pools.open_nodes:
+                continue
+            if edit := node_like(self.cluster.nodes[name], tolerations):
+                yield edit
         yield from node_copy_edits(pod, target_pools)
-        if self.lost_zones:
+        if self.lost_zones:  # The choices so far may all be in a zone that fails.
             for name in sorted(target_pools.open_nodes):
-                yield from filter(
-                    None, [node_like(self.cluster.nodes[name], pod.pod.spec.tolerations)]
-                )
+                if edit := node_like(self.cluster.nodes[name], tolerations):
+                    yield edit
 
-    def _takes(self, edit: AddNode, pod: PodView, cluster: ClusterView) -> bool:
-        """Return whether one more such node in this cluster would take the pod."""
+    def _one_more_node_helps(self, edit: AddNode, pod: PodView, cluster: ClusterView) -> bool:
+        """Return whether the pod would fit a further node of the edit's kind in `cluster`."""
         name = f"{edit.name}-next"
         cluster = cluster.with_objects(edit.objects([name], self.cluster))
         return name in self.scheduler.place(pod, cluster).feasible
+
+
+def _swap_edit(edits: Edits, old: Edit, new: Edit) -> Edits:
+    return tuple(new if edit is old else edit for edit in edits)

@@ -1,7 +1,8 @@
-"""Add nodes like those of the pod's pool, or larger ones.
+"""The remedy that adds nodes like those of the pod's pool, or larger ones.
 
-For a pod that waits now, the number follows from the pods that wait. A change creates its pods one
-after the other, so there the number is found by simulating it again with more nodes.
+A remedy is one kind of fix, and `REMEDY` tells the searches for fixes which functions propose it.
+For a pod that waits now, the number of nodes follows from the pods that wait. A change such as a
+rollout creates its pods one after the other, so it is simulated again with more and more nodes.
 """
 
 from __future__ import annotations
@@ -32,48 +33,67 @@ if TYPE_CHECKING:
     from kschedx.advice.trials.goal import Goal
 
 
-def _for_pod(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits]:
+def _propose_nodes(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits]:
+    """Yield sets of edits that add one node, unless PreFilter rejects the pod for all nodes."""
     if attempt.prefilter is None:
         yield from nodes_for_pod(attempt, TargetPools(attempt.pod.pod, cluster))
 
 
-def _for_one_computer(incident: Incident) -> Iterator[Proposal]:
+def _propose_larger_machine(incident: Incident) -> Iterator[Proposal]:
+    """Yield the advice to enlarge the machine, if the whole cluster runs on one computer."""
     if evidence := incident.evidence:
         yield from map(Candidate.of_manual_step, machine_steps(evidence))
 
 
 def before_change(goal: Goal) -> Iterator[Trial]:
-    """Yield the nodes with which all workloads get their pods, or else the one at risk."""
+    """Yield a trial that adds nodes before the user's change, so that no pod stays Pending.
+
+    The nodes are for all workloads that lose pods or, if that fails, only for the goal's workload.
+    If a stuck rollout still has no fix after that, moves of other pods are tried at any price.
+    """
     from kschedx.advice.remedies.new_nodes.room_for_change import room_for  # it is slow to import
 
-    room = room_for(goal)
-    if room is None:
+    search = room_for(goal)
+    if search is None:
         return
-    # A new node would only get a further pod of a DaemonSet.
-    gains_room = not workload_kind(goal.owner.kind).one_per_node
-    if gains_room and would_be_shown(RemedyKind.GROW_POOL, goal.working):
-        edits = room.find()
-        if not edits and (own_room := room_for(goal, for_others_too=False)):
-            edits = own_room.find()
-        if goal.run.world.lost_zones:  # a new node must not be in the zone that fails
-            edits = tuple(replace(e, in_zone=True) if isinstance(e, AddNode) else e for e in edits)
+    # For a DaemonSet, a new node would only mean one more pod.
+    new_nodes_can_help = not workload_kind(goal.owner.kind).one_per_node
+    if new_nodes_can_help and would_be_shown(RemedyKind.GROW_POOL, goal.working):
+        edits = search.find()
+        if not edits and (narrower_search := room_for(goal, for_others_too=False)):
+            edits = narrower_search.find()
+        if goal.run.world.lost_zones:
+            # The fix has to name the zone, so that the nodes are not added in the one that fails.
+            edits = tuple(
+                replace(edit, in_zone=True) if isinstance(edit, AddNode) else edit for edit in edits
+            )
         yield Trial(edits, is_exact=True)
-    if not goal.working and goal.rollout is not None:  # not even new nodes help
-        yield Trial(room.find_moves(at_any_price=True), is_exact=True)
+    # The caller has tested the trial above by now, and has put it in `goal.working` if it works.
+    if not goal.working and goal.rollout is not None:
+        yield Trial(search.find_moves(at_any_price=True), is_exact=True)
 
 
 def buys_machine_for_surge(candidate: Candidate, problem: ProblemFacts) -> bool:
-    """Return whether it adds a node for a rollout that its own host port or volume blocks."""
+    """Return whether the fix adds a node for a rollout that its own host port or volume blocks.
+
+    That counts only if another rollout strategy works, and no other workload is to blame.
+    """
     evidence = problem.evidence
     if not (evidence and problem.waits_for_old_pods and AddNode.code in candidate.codes):
         return False
-    blocks = (isinstance(group.cause, HostPortTaken | ClaimInUse) for group in evidence.left)
-    has_way = any(e.complete and e.remedy_kind is RemedyKind.STRATEGY for e in problem.others)
-    return has_way and any(blocks) and not blamed_pods(problem)
+    rejections = evidence.left
+    has_strategy_fix = any(
+        other.complete and other.remedy_kind is RemedyKind.STRATEGY for other in problem.others
+    )
+    return (
+        has_strategy_fix
+        and any(isinstance(group.cause, HostPortTaken | ClaimInUse) for group in rejections)
+        and not blamed_pods(problem)
+    )
 
 
 REMEDY: Final = Remedy(
-    propose=_for_one_computer,
-    for_unschedulable_pod=_for_pod,
+    propose=_propose_larger_machine,
+    for_unschedulable_pod=_propose_nodes,
     against_risk=dict.fromkeys(LACKS_PODS, before_change),
 )

@@ -1,4 +1,9 @@
-"""Sets up the search for the room that a change needs, and notes the obstacles that it meets."""
+"""Sets up the search for the new nodes, or moves of pods, that the user's change needs.
+
+A `Goal` is one risk of the change that a fix should remove, such as a stuck rollout. `MoreRoom`
+searches by simulating the change again and again, and this module connects the two. It also records
+why pods stay Pending on the way, so that the answer can say what would stop the rollout next.
+"""
 
 from collections.abc import Sequence
 from functools import partial
@@ -20,78 +25,87 @@ _MAX_NEW_NODES: Final = 200
 
 
 def room_for(goal: Goal, *, for_others_too: bool = True) -> MoreRoom | None:
-    """Return the search for room; None if the risk is not that a pod lacks a node.
+    """Return the search for the room that removes the goal's risk; None if it does not apply.
 
-    With `for_others_too`, the other workloads that the change leaves short get room as well.
+    With `for_others_too`, the other workloads that the change leaves short must get room as well.
     """
+    # A stuck drain has a search of its own. An endless queue of pods would fill any new node.
     if goal.drain is not None or has_endless_queue(goal.run.world):
         return None
+    # Such a rollout is stuck only because pods that fail now are assumed never to recover.
     if goal.rollout is not None and goal.rollout.worst.doubted_pods:
         return None
     owners = [goal.owner]
     if goal.rollout is None and for_others_too:
-        owners += (
-            each.owner for each in harmed_effects(goal.run.effects) if each.owner != goal.owner
-        )
-    return _room_for(goal, owners)
+        for effect in harmed_effects(goal.run.effects):
+            if effect.owner != goal.owner:
+                owners.append(effect.owner)
+    return _build_search(goal, owners)
 
 
-def _room_for(goal: Goal, owners: Sequence[Owner]) -> MoreRoom:
+def _build_search(goal: Goal, owners: Sequence[Owner]) -> MoreRoom:
+    """Return the search for room for these workloads, the first of which is the goal's."""
     world = goal.run.world
-    plane = goal.run.scenario.control_plane
+    control_plane = goal.run.scenario.control_plane
+    other_owners = owners[1:]
 
     def simulate(edits: Edits) -> Ending:
         tried = goal.simulate(Trial(edits))
-        stuck = tried.first_failing.rollout
-        room_takers = stuck.run.thieves if stuck else ()
-        competitors = filter(
-            None, (tried.run.world.store.pods.get(each.pod) for each in room_takers)
-        )
-        is_solved = tried.reaches_goal and not tried.pending_pods(owners[1:])
-        return Ending(
-            is_solved,
-            partial(_next_obstacle, tried, owners),
-            next((live.pod for live in competitors), None),
-        )
+        stuck_rollout = tried.first_failing.rollout
+        # The thieves are the pods that took the room which the rollout's old pods had freed.
+        thieves = stuck_rollout.run.thieves if stuck_rollout else ()
+        is_solved = tried.reaches_goal and not tried.pending_pods(other_owners)
+        live_thieves = (tried.run.world.store.pods.get(thief.pod) for thief in thieves)
+        competitor = next((live.pod for live in live_thieves if live), None)
+        return Ending(is_solved, partial(_explain_pending_pod, tried, owners), competitor)
 
-    stopped = (
-        e.node for e in reversed(world.events) if e.code in ("stopped", "gone", "node-failed")
-    )
-    models = [name for name in stopped if name in goal.cluster.nodes]
-    items = [each.item() for each in (goal, *goal.alike)]
-    replicas = sum(item.replicas if item else 1 for item in items)
-    pods = len(world.cluster.waiting) + len(goal.cluster.waiting) + 2 * replicas
-    scheduler = plane.scheduler_for(goal.pod())
+    # The nodes that pods have left in the change are copied by preference, the latest first.
+    vacated_nodes = [
+        event.node
+        for event in reversed(world.events)
+        if event.code in ("stopped", "gone", "node-failed") and event.node in goal.cluster.nodes
+    ]
+    # A generous count of the pods that can need a node. More nodes than that cannot help.
+    workloads = [member.item() for member in (goal, *goal.alike)]
+    replicas = sum(workload.replicas if workload else 1 for workload in workloads)
+    pod_count = len(world.cluster.waiting) + len(goal.cluster.waiting) + 2 * replicas
+    scheduler = control_plane.scheduler_for(goal.pod())
     return MoreRoom(
         goal.cluster,
         scheduler,
         simulate,
-        min(pods, _MAX_NEW_NODES),
-        models,
+        min(pod_count, _MAX_NEW_NODES),
+        vacated_nodes,
         changed_nodes(goal),
-        plane.autoscaling,
+        control_plane.autoscaling,
         world.lost_zones,
     )
 
 
-def _next_obstacle(tried: Tried, owners: Sequence[Owner]) -> Evidence | None:
-    """Replay the pod that needs a node next, and note it if it meets a new kind of obstacle."""
+def _explain_pending_pod(tried: Tried, owners: Sequence[Owner]) -> Evidence | None:
+    """Return the evidence on the pod that needs a node next; None if no pod does.
+
+    For a rollout, also record it in `goal.obstacles` if its kind of cause is a new one.
+    """
     goal = tried.goal
     evidence = tried.first_failing.waiting_pod(owners)
     if evidence is not None and tried.rollout is not None:
+        # A stage is a category of causes, such as taints or capacity. Later on, a mix of stages
+        # comes from the nodes that the search has added, and is no new obstacle.
         stages = frozenset(group.stage for group in evidence.left)
-        if len(stages) == 1 or not goal.obstacles:  # mixed causes come from the added nodes
+        if len(stages) == 1 or not goal.obstacles:
             goal.obstacles.setdefault(stages, evidence)
     return evidence
 
 
 def later_obstacle(goal: Goal) -> Row | None:
-    """Return what would stop a rollout once its first obstacle is gone."""
+    """Return a row on what would stop the rollout once its first obstacle is gone, or None."""
     for evidence in list(goal.obstacles.values())[1:]:
-        left = evidence.funnel.remaining_nodes
-        if not left or not goal.cluster.nodes.keys().isdisjoint(left):  # not only a fix's nodes
-            pod = (
-                evidence.pod.name if workload_kind(goal.owner.kind).has_ordinals else "a later pod"
-            )
-            return Row(Label.THEN, pending_summary(evidence, pod).reason, is_replayed=True)
+        nodes = evidence.funnel.remaining_nodes
+        is_only_on_added_nodes = bool(nodes) and goal.cluster.nodes.keys().isdisjoint(nodes)
+        if not is_only_on_added_nodes:
+            # Only a pod with an ordinal, as in a StatefulSet, has a name that can be predicted.
+            has_known_name = workload_kind(goal.owner.kind).has_ordinals
+            pod_name = evidence.pod.name if has_known_name else "a later pod"
+            return Row(Label.THEN, pending_summary(evidence, pod_name).reason, is_replayed=True)
     return None

@@ -1,6 +1,9 @@
-"""Proposes sets of edits that could let a pending pod be scheduled.
+"""Proposes sets of edits that could let a Pending pod be scheduled.
 
-The sets are only candidates. The caller must verify them in a simulation.
+An edit is one change to the pod or the cluster, and each remedy (a kind of fix) offers edits
+against the causes that it knows. If a node rejects the pod for a taint and for too little cpu, one
+set is "tolerate the taint, and lower the cpu request". The sets are untested: the caller must
+verify them in a simulation.
 """
 
 from __future__ import annotations
@@ -60,8 +63,9 @@ def is_fixable(attempt: Attempt) -> bool:
     if attempt.winners:
         return False
     if attempt.prefilter is not None:
-        known = (ClaimNotBound, ClaimNotFound, DEVICE_CLASS_NOT_FOUND.if_loaded)
-        return any(isinstance(cause, known) for cause in attempt.prefilter.causes)
+        fixable_causes = (ClaimNotBound, ClaimNotFound, DEVICE_CLASS_NOT_FOUND.if_loaded)
+        return any(isinstance(cause, fixable_causes) for cause in attempt.prefilter.causes)
+    # Nodes have rejected the pod, PreFilter has ruled nodes out, or a device selector has failed.
     return (
         bool(attempt.traces)
         or attempt.narrowed_to is not None
@@ -72,34 +76,30 @@ def is_fixable(attempt: Attempt) -> bool:
 def candidates(
     attempt: Attempt, target_pools: TargetPools, usable: UsableNodes, closed: Set[str]
 ) -> list[Edits]:
-    """Return the sets of edits to try for a pod, by their kind and then by their cost.
+    """Return the sets of edits to try for a pod, ordered by their kind of fix and then by cost.
 
-    None of them is meant to put the pod on one of the `closed` nodes.
+    No set is meant to put the pod on one of the nodes that `closed` names.
     """
     cluster = target_pools.cluster
-    sets = set(_per_node(attempt, cluster, closed))
+    sets = set(_sets_for_closest_nodes(attempt, cluster, closed))
     for remedy in remedies():
         sets.update(remedy.for_unschedulable_pod(attempt, cluster))
 
-    def key(edits: Edits) -> tuple[object, ...]:
-        labelled = (cluster.nodes[e.node].node for e in edits if isinstance(e, LabelNode))
-        pools = [rank_of(edit, target_pools) for edit in edits if isinstance(edit, AddNode)]
-        cost, count, *rank, message = _rank(edits)
-        on_control_plane = any(map(is_control_plane, labelled))
-        return usable.kind_of(edits), cost, count, pools, rank, on_control_plane, message
+    def sort_key(edits: Edits) -> tuple[object, ...]:
+        pool_ranks = [rank_of(edit, target_pools) for edit in edits if isinstance(edit, AddNode)]
+        cost, edit_count, *tie_breakers, message = _cost_key(edits)
+        labelled_nodes = (edit.node for edit in edits if isinstance(edit, LabelNode))
+        labels_control_plane = any(
+            is_control_plane(cluster.nodes[name].node) for name in labelled_nodes
+        )
+        kind = usable.kind_of(edits)
+        return kind, cost, edit_count, pool_ranks, tie_breakers, labels_control_plane, message
 
-    return sorted(sets, key=key)
+    return sorted(sets, key=sort_key)
 
 
-def _rank(edits: Edits) -> tuple[object, ...]:
-    """Return the key that sorts sets of edits, the cheapest first.
-
-    Sets are compared by their highest cost, their number of edits and their number of deleted pods.
-    If these tie, the key prefers, in this order: a smaller cut in requests, a new node that is more
-    like an existing one, a lower priority, fewer removed placement rules, fewer changes to the pod,
-    a toleration for a kind of node that is open to all, such as spot, a near value of a label, and
-    the StorageClass that is used most. The message breaks any remaining tie.
-    """
+def _cost_key(edits: Edits) -> tuple[object, ...]:
+    """Return the key that sorts sets of edits, the cheapest first."""
     cuts = (
         edit
         for edit in edits
@@ -108,15 +108,21 @@ def _rank(edits: Edits) -> tuple[object, ...]:
     return (
         max(edit.cost for edit in edits),
         len(edits),
+        # Fewer deleted pods, and then a smaller cut in requests, replicas or devices.
         sum(len(edit.pods) for edit in edits if isinstance(edit, DeletePods)),
         round(sum(1 - edit.after / edit.before for edit in cuts), 6),
+        # A new node that is more like an existing one, and then a lower priority.
         sum(edit.differences for edit in edits if isinstance(edit, AddNode)),
         sum(edit.priority for edit in edits if isinstance(edit, RaisePriority)),
+        # Fewer removed placement rules, and then fewer changes to the pod.
         sum(edit.gives_up for edit in edits),
         sum(isinstance(edit, PodEdit) for edit in edits),
+        # A toleration for nodes that are open to all, such as spot, before one for reserved nodes.
         sum(map(_enters_reserved_node, edits)),
+        # Selecting a near value of a label, and then the StorageClass that is used most.
         -sum(isinstance(edit, SelectOtherValue) for edit in edits),
         sum(edit.rank for edit in edits if isinstance(edit, ProvideClaim)),
+        # The message breaks any remaining tie.
         " and ".join(edit.message for edit in edits),
     )
 
@@ -125,33 +131,41 @@ def _enters_reserved_node(edit: Edit) -> bool:
     """Return whether the edit tolerates a taint that may reserve a node for other pods."""
     if not isinstance(edit, AddToleration) or edit.is_spot:
         return False
+    # A known taint with a `proviso` only warns of a trait of the machine, such as arm64.
     purpose = purpose_of(edit.taint.key, edit.taint.value)
     return purpose is None or not purpose.proviso
 
 
-def edits_for(cause: Cause, on: PodAndRejectingNode) -> Iterator[Edit]:
-    """Yield the single edits of all remedies that could remove the cause on this node."""
-    if is_serverless(on.node.node):  # no edit makes it take an ordinary pod
+def edits_for(cause: Cause, pod_and_node: PodAndRejectingNode) -> Iterator[Edit]:
+    """Yield the single edits of all remedies that could remove one cause of a node's rejection."""
+    node = pod_and_node.node.node
+    if is_serverless(node):  # No edit makes such a node take an ordinary pod.
         return
-    is_fixed = is_made_by_provider(on.node.node)
+    is_read_only = is_made_by_provider(node)
     for propose in _proposers_against(type(cause)):
-        for edit in propose(cause, on):
+        for edit in propose(cause, pod_and_node):
             changes_node = isinstance(edit, LabelNode | LabelNodes | RemoveTaint | RaiseMaxPods)
-            if not (is_fixed and changes_node):
+            if not (is_read_only and changes_node):
                 yield edit
     # A deletion is never a fix, but the answer warns against one that would work and do harm.
-    yield from (DeletePods(each.node, each.pods) for each in deletions_for(cause, on))
+    for deletion in deletions_for(cause, pod_and_node):
+        yield DeletePods(deletion.node, deletion.pods)
 
 
 @cache
 def _proposers_against(kind: type[Cause]) -> list[RejectionProposer]:
-    found = (entry_for_class(kind, remedy.against_rejection) for remedy in remedies())
-    return [propose for propose in found if propose is not None]
+    """Return the functions of all remedies that propose edits against this class of cause."""
+    proposers = (entry_for_class(kind, remedy.against_rejection) for remedy in remedies())
+    return [propose for propose in proposers if propose is not None]
 
 
-def _per_node(attempt: Attempt, cluster: ClusterView, left_out: Set[str]) -> Iterator[Edits]:
-    for choices in choices_per_node(attempt, cluster, edits_for, left_out):
-        yield from sorted(map(_merge_edits, product(*choices)), key=_rank)[:MAX_SETS_PER_NODE]
+def _sets_for_closest_nodes(
+    attempt: Attempt, cluster: ClusterView, skipped_nodes: Set[str]
+) -> Iterator[Edits]:
+    """Yield the cheapest sets for each node that nearly fits, with one edit for each cause."""
+    for edits_by_cause in choices_per_node(attempt, cluster, edits_for, skipped_nodes):
+        combinations = map(_merge_edits, product(*edits_by_cause))
+        yield from sorted(combinations, key=_cost_key)[:MAX_SETS_PER_NODE]
 
 
 def _merge_edits(chosen: Edits) -> Edits:
@@ -160,18 +174,18 @@ def _merge_edits(chosen: Edits) -> Edits:
     for edit in chosen:
         if isinstance(edit, DeletePods):
             deleted.setdefault(edit.node, set()).update(edit.pods)
-    return tuple(
-        dict.fromkeys(
-            DeletePods(edit.node, tuple(sorted(deleted[edit.node])))
-            if isinstance(edit, DeletePods)
-            else edit
-            for edit in chosen
-        )
-    )
+    merged: list[Edit] = []
+    for edit in chosen:
+        if isinstance(edit, DeletePods):
+            merged.append(DeletePods(edit.node, tuple(sorted(deleted[edit.node]))))
+        else:
+            merged.append(edit)
+    return tuple(dict.fromkeys(merged))
 
 
 def only_cordoned(trace: NodeTrace) -> bool:
     """Return whether the node rejects the pod for nothing but its cordon."""
+    # A cordon shows twice: as spec.unschedulable, and as the taint that mirrors that field.
     causes = checked_causes(trace)
     return bool(causes) and all(
         isinstance(cause, NodeCordoned)

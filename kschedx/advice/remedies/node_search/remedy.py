@@ -1,4 +1,9 @@
-"""Find the edits with which the waiting pod gets a node, beginning with those of its diagnosis."""
+"""Starts the search for edits that get a waiting pod a node, those of its diagnosis first.
+
+An edit is one change to the pod or the cluster, such as a new toleration. An `Incident` is the
+workload in trouble, with the fixes so far, and its `Investigation` has the pod's diagnosis. If the
+pod has a node but does not start, only the diagnosis's edits are tested, on the pod's replacement.
+"""
 
 from __future__ import annotations
 
@@ -26,22 +31,24 @@ if TYPE_CHECKING:  # a simulation that needs no diagnosis starts faster without 
     from kschedx.diagnosis.explain.investigation import Investigation
 
 _CANNOT_GROW: Final = (Obstacle.FAULT, Obstacle.NO_MACHINE, Obstacle.QUOTA)
+"""The obstacles of an autoscaler that a higher limit on its pools would not remove."""
 
 
-def edits_of_diagnosis(found: Investigation) -> tuple[Edits, ...]:
+def edits_of_diagnosis(investigation: Investigation) -> tuple[Edits, ...]:
     """Return the edits that address the diagnosed cause. A rollback has a remedy of its own."""
-    proposed = proposals_for(found).edits
+    proposed = proposals_for(investigation).edits
     return tuple(edits for edits in proposed if not isinstance(edits[0], UndoRollout))
 
 
 def is_searched(incident: Incident) -> bool:
     """Return whether the pod has no node, and edits can be tested by scheduling it again."""
-    found = incident.investigation
-    if found is None or found.evidence.placement is not None:
+    investigation = incident.investigation
+    if investigation is None or investigation.evidence.placement is not None:
         return False
+    # A batch scheduler, such as Volcano, decides about whole groups of pods.
     if Ability.BATCH in incident.scheduler.abilities:
         return False
-    return bool(edits_of_diagnosis(found)) or is_fixable(found.evidence.attempt)
+    return bool(edits_of_diagnosis(investigation)) or is_fixable(investigation.evidence.attempt)
 
 
 def is_noise(incident: Incident) -> bool:
@@ -50,75 +57,84 @@ def is_noise(incident: Incident) -> bool:
     return incident.waiting_is_enough and (gets_new_node or not incident.wants_details)
 
 
-def hints_for(incident: Incident, found: Investigation) -> Hints:
-    """Return what the diagnosis and the fixes so far tell the search."""
-    evidence = found.evidence
-    proposals = proposals_for(found)
+def hints_for(incident: Incident, investigation: Investigation) -> Hints:
+    """Return what the search needs to know about the diagnosis and about the fixes so far."""
+    evidence = investigation.evidence
+    proposals = proposals_for(investigation)
     cloud_fails = evidence.scale_up is not None and evidence.scale_up.obstacle in _CANNOT_GROW
     has_repair = any(step.repairs_cause and step.changes for step in proposals.manual_steps)
-    known_kinds = {fix.codes for fix in incident.fixes if fix.complete}
+    codes_of_complete_fixes = {fix.codes for fix in incident.fixes if fix.complete}
     has_simulated_fix = any(
         fix.complete and not fix.harm and incident.review.would_show(fix) for fix in incident.fixes
     )
 
     def allows(edits: Edits) -> bool:
-        is_known = tuple(edit.code for edit in edits) in known_kinds
-        return not is_known and all(map(incident.can_make, edits))
+        repeats_a_fix = tuple(edit.code for edit in edits) in codes_of_complete_fixes
+        return not repeats_a_fix and all(map(incident.can_make, edits))
 
     return Hints(
-        edits_of_diagnosis(found),
+        edits_of_diagnosis(investigation),
         allows,
         never_met=evidence.oversized_resources,
         cannot_grow=cloud_fails and not pool_fixes(evidence),
         has_other_fix=has_repair or has_pool_fix(evidence),
         is_solved=has_simulated_fix,
         with_details=incident.wants_details,
-        # A change is simulated with each result afterwards.
+        # In that case the caller simulates each result, together with the user's change.
         outcomes=None if incident.is_tested_with_change else incident.outcomes,
     )
 
 
 def _propose(incident: Incident) -> Iterator[Proposal]:
-    found = incident.investigation
-    if found is None or is_noise(incident):
+    investigation = incident.investigation
+    if investigation is None or is_noise(incident):
         return
-    evidence = found.evidence
+    evidence = investigation.evidence
     if is_searched(incident):
-        hints = hints_for(incident, found)
+        hints = hints_for(incident, investigation)
         cluster = incident.cluster_with_all_pods
         yield from solve_pod(evidence.attempt, cluster, incident.scheduler, hints, incident.review)
     elif evidence.placement is not None:
-        for edits in edits_of_diagnosis(found):
-            if _is_visible(edits, evidence.pod):
+        for edits in edits_of_diagnosis(investigation):
+            if _can_be_simulated(edits, evidence.pod):
                 incident.review.replays += 1
-                yield _for_placed_pod(edits, incident)
+                yield _test_for_placed_pod(edits, incident)
 
 
-def _is_visible(edits: Edits, pod: Pod) -> bool:
-    """Return False if no simulation sees the edited fields, such as the name of a Secret."""
-    return not all(isinstance(e, CorrectValue) and e.apply_to_pod(pod) == pod for e in edits)
+def _can_be_simulated(edits: Edits, pod: Pod) -> bool:
+    """Return False if the edits only correct fields that no simulation reads.
+
+    An example is the name of a Secret. Such an edit leaves kschedx's model of the pod unchanged.
+    """
+    return not all(
+        isinstance(edit, CorrectValue) and edit.apply_to_pod(pod) == pod for edit in edits
+    )
 
 
-def _for_placed_pod(edits: Edits, incident: Incident) -> Candidate:
+def _test_for_placed_pod(edits: Edits, incident: Incident) -> Candidate:
     """Test edits for a pod that has a node already, by scheduling the pod that would replace it."""
     pod = incident.pod
     cluster = incident.cluster
     replacement = replacement_of(pod, cluster.snapshot)
-    new_pod, after = apply_all(edits, replacement, cluster.without_pods([pod.key]))
-    attempt = incident.scheduler.attempt(after.view(new_pod), after, dry_runs=False)
+    new_pod, new_cluster = apply_all(edits, replacement, cluster.without_pods([pod.key]))
+    attempt = incident.scheduler.attempt(new_cluster.view(new_pod), new_cluster, dry_runs=False)
     winners = attempt.winners
     feasible = attempt.feasible
-    named_node = apply_all(edits, pod, cluster)[0].spec.node_name
-    if named_node not in ("", pod.spec.node_name):  # a corrected nodeName leaves no choice
-        winners = feasible = tuple(name for name in feasible if name == named_node)
+    edited_pod, _ = apply_all(edits, pod, cluster)
+    named_node = edited_pod.spec.node_name
+    if named_node not in ("", pod.spec.node_name):
+        # The edits correct the pod's nodeName, which leaves the scheduler no choice.
+        feasible = tuple(name for name in feasible if name == named_node)
+        winners = feasible
 
     fix = Candidate(edits, nodes=winners, repairs_cause=True)
-    fix = fix.with_other_nodes(feasible, new_pod, after)
+    fix = fix.with_other_nodes(feasible, new_pod, new_cluster)
     tested = incident.tested(fix)
     stop = tested.outcome and tested.outcome.stop
-    # The simulation does not see every field, such as the name of a Secret.
-    is_unseen = stop and (stop.code, stop.pod) == (StopCode.NOT_READY, pod.key)
-    return replace(fix, may_fall_short=True) if is_unseen else tested
+    # The simulation does not see every field, such as the name of a Secret. So if this pod stays
+    # unready in it, that does not prove the fix wrong.
+    stays_unready = stop and (stop.code, stop.pod) == (StopCode.NOT_READY, pod.key)
+    return replace(fix, may_fall_short=True) if stays_unready else tested
 
 
 REMEDY: Final = Remedy(propose=_propose)

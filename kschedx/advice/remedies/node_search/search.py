@@ -1,4 +1,10 @@
-"""Fixes for one pending pod. Each set of edits is replayed, and then simulated."""
+"""Finds the fixes for one Pending pod, by trying sets of edits such as "lower the cpu request".
+
+Each set is tested twice. A replay runs the scheduler once for the edited pod, which is cheap. If
+the pod gets a node, a simulation then shows how far its whole workload gets, and at what cost to
+others. Siblings are the other Pending pods of the same controller. The card is the short answer,
+which shows only the best few fixes.
+"""
 
 from __future__ import annotations
 
@@ -58,7 +64,9 @@ from kschedx.replay.simulate.placing import count_placed, quick_attempt
 _MAX_COMPLETIONS: Final = 6
 """Maximum number of further changes to try if a correction is not enough."""
 _MAX_FIXES_IF_THOROUGH: Final = 15
+"""The number of fixes at which the longer search of --all-fixes stops."""
 _DEEPEST_CUT: Final = 0.75
+"""The largest share that a fix may cut from a request which some node could meet."""
 _MAX_UNCORDONS: Final = 12
 _OPENS_NODE: Final = (
     Uncordon,
@@ -89,24 +97,28 @@ class Hints(Record):
     anywhere: bool = False
     """Whether a fix may put the pod into pools that it is not meant for."""
     with_details: bool = True
-    """Whether the answer also has the fixes that the short screen leaves out."""
+    """Whether the answer also has the fixes that get no place on the card."""
     outcomes: Outcomes | None = None
-    """What simulates each fix for the whole workload; None if the caller does that."""
+    """The simulator that tests each fix for the whole workload; None if the caller does that."""
 
 
 def solve_pod(
     attempt: Attempt, cluster: ClusterView, scheduler: Scheduler, hints: Hints, review: Review
 ) -> list[Candidate]:
-    """Return the edits with which a pod gets a node in a replay, each with its outcome."""
+    """Return the fixes for the pod that `attempt` has failed to place, each with its outcome.
+
+    `review` has the rules that a fix must pass, and records why the other sets of edits have lost.
+    """
     solver = _PodSolver(attempt, cluster, scheduler, hints, review)
     limits = SearchLimits(
         only_shown=True, with_details=hints.with_details, max_per_kind=1, is_solved=hints.is_solved
     )
-    found = search(solver, limits, review)
-    for_card = [each for each in found if not each.harm and review.would_show(each)]
-    if not (hints.is_solved or any(each.complete for each in for_card)):
-        found = list(map(solver.with_all_harm, found))
-    return found
+    fixes = search(solver, limits, review)
+    card_fixes = [fix for fix in fixes if not fix.harm and review.would_show(fix)]
+    if not (hints.is_solved or any(fix.complete for fix in card_fixes)):
+        # Without a complete fix, the card may show partial ones, so all their harm must be known.
+        fixes = list(map(solver.with_all_harm, fixes))
+    return fixes
 
 
 def solve_pod_further(
@@ -116,22 +128,24 @@ def solve_pod_further(
     review: Review,
     known: Sequence[Candidate],
 ) -> list[Candidate]:
-    """Return more edits than the `known` ones, also for pools that the pod is not meant for."""
+    """Return fixes beyond the `known` ones, also in pools that the pod is not meant for."""
     hints = replace(hints, anywhere=True)
     solver = _PodSolver(evidence.attempt, evidence.cluster, scheduler, hints, review)
     limits = SearchLimits(max_fixes=_MAX_FIXES_IF_THOROUGH, max_per_kind=2)
-    with limit_of_its_own():  # or it would change the fixes of the next pod
+    # On the command's shared work limit, this search would change the fixes of the next pod.
+    with limit_of_its_own():
         return list(map(solver.with_all_harm, search(solver, limits, review, known)))
 
 
 def deletion_among(fixes: Fixes, attempt: Attempt, cluster: ClusterView) -> ByHand | None:
-    """Find the first fix that only deletes lower-priority pods, and return those pods, or None."""
+    """Return the pods of the first fix that only deletes pods of lower priority, or None."""
+    priority = attempt.pod.priority
     for fix in (*fixes.items, *fixes.avoid):
         deletions = [edit for edit in fix.edits if isinstance(edit, DeletePods)]
         keys = tuple(key for edit in deletions for key in edit.pods)
         victims = map(cluster.find, keys)
-        lower = all(each is not None and each.priority < attempt.pod.priority for each in victims)
-        if fix.nodes and len(deletions) == len(fix.edits) and lower:
+        outranks_all = all(victim is not None and victim.priority < priority for victim in victims)
+        if fix.nodes and len(deletions) == len(fix.edits) and outranks_all:
             return ByHand.of(keys, fix.nodes, attempt, cluster)
     return None
 
@@ -184,11 +198,11 @@ class _PodSolver(Solver[Trial]):
 
     def trials(self) -> Iterator[Trial]:
         attempt = self.attempt
-        usual = self._candidates(attempt, self.cluster, self.usable) if is_fixable(attempt) else ()
+        general = self._edit_sets(attempt, self.cluster, self.usable) if is_fixable(attempt) else ()
         first = (edits for edits in self.hints.first if are_supported(edits, self.cluster.snapshot))
-        ordered = list(dict.fromkeys([*first, *usual]))
-        # Last in line, such a priority is skipped once the card has a fix. But its victims decide
-        # whether the card warns against a harmful deletion.
+        ordered = list(dict.fromkeys([*first, *general]))
+        # A higher priority that only --details would show goes last, so that it is skipped once the
+        # card has a fix. But its victims decide whether the card warns against a harmful deletion.
         if not (self.hints.with_details or any(map(self._is_harmful_deletion, ordered))):
             ordered.sort(key=self._is_priority_for_details)
         return map(Trial, filter(self.hints.allows, ordered))
@@ -200,118 +214,160 @@ class _PodSolver(Solver[Trial]):
     def _is_priority_for_details(self, edits: Edits) -> bool:
         return has_no_claim_to_priority(Candidate(edits), self.review.problem)
 
-    def _candidates(
+    def _edit_sets(
         self, attempt: Attempt, cluster: ClusterView, usable: UsableNodes
     ) -> list[Edits]:
+        """Return the sets of edits against the causes in `attempt`, the most preferred first."""
         target_pools = TargetPools(attempt.pod.pod, cluster)
+        # The closed nodes are those of the pools that the pod is not meant for.
         closed = frozenset() if self.hints.anywhere else target_pools.closed_nodes
-        own = (causes for name, causes in attempt.grouped.causes.items() if name not in closed)
-        is_cut_off = all(any(isinstance(c, VolumeOutOfReach) for c in causes) for causes in own)
-        if self.hints.never_met or self.hints.cannot_grow or is_cut_off:
-            closed -= target_pools.access.tolerated  # its own pools will not do, so an open one may
-        found = candidates(attempt, target_pools, usable, closed)
-        return [edits for edits in found if are_supported(edits, cluster.snapshot)]
+        causes_by_node = attempt.grouped.causes
+        causes_in_own_pools = (
+            causes for name, causes in causes_by_node.items() if name not in closed
+        )
+        is_cut_off_from_volume = all(
+            any(isinstance(cause, VolumeOutOfReach) for cause in causes)
+            for causes in causes_in_own_pools
+        )
+        if self.hints.never_met or self.hints.cannot_grow or is_cut_off_from_volume:
+            # The pod's own pools will not do, so it may use any nodes whose taints it tolerates.
+            closed -= target_pools.access.tolerated
+        edit_sets = candidates(attempt, target_pools, usable, closed)
+        return [edits for edits in edit_sets if are_supported(edits, cluster.snapshot)]
 
     def kind_of(self, edits: Edits) -> RemedyKind:
         return self.usable.kind_of(edits)
 
     def replay(self, trial: Trial) -> Candidate | None:
-        is_later = trial.is_alternative or self.hints.has_other_fix
+        # Once the user has a fix, further ones get less effort.
+        has_fix_already = trial.is_alternative or self.hints.has_other_fix
         is_large = len(self.cluster.nodes) > MAX_NODES and not self.hints.anywhere
-        if is_later and is_large and self.kind_of(trial.edits) is RemedyKind.PRIORITY:
+        if has_fix_already and is_large and self.kind_of(trial.edits) is RemedyKind.PRIORITY:
             self.review.reject(Candidate(trial.edits), TOO_COSTLY)
             return None
-        with less_extra_work() if is_later else nullcontext():
-            return self._fix_from(trial.edits)
+        with less_extra_work() if has_fix_already else nullcontext():
+            return self._build_fix(trial.edits)
 
-    def _fix_from(self, edits: Edits) -> Candidate | None:
-        fix = self._replay(edits)
+    def _build_fix(self, edits: Edits) -> Candidate | None:
+        """Return the fix that these edits lead to; None if they do not help.
+
+        Edits that repair the diagnosed cause are right even if they are not enough. So they may be
+        completed with a second edit, or with new nodes.
+        """
+        fix = self._test_edits(edits)
         kind = self.kind_of(edits)
         is_of_diagnosis = edits in self.hints.first
         is_repair = is_of_diagnosis and kind.is_repair
         if fix is None and is_of_diagnosis and isinstance(edits[0], CorrectNodeLabel):
-            fix = self._label_of_new_node(edits)
+            fix = self._correction_with_scale_up(edits)
         if fix is None and is_repair:
-            fixes = map(self._replay, islice(self._completions(edits), _MAX_COMPLETIONS))
-            # A second step that works alone is no repair, and its words assume the first.
-            fix = next((f for f in fixes if f and not f.harm and edits[0] in f.edits), None)
+            fix = self._repair_with_second_step(edits)
         if fix is None and is_of_diagnosis and edits[0].code == CorrectValue.code:
-            fix = self._with_nodes(edits) or self._correction_without_node(edits)
+            fix = self._repair_with_new_nodes(edits) or self._correction_without_node(edits)
         elif fix is None:
             return None
         elif fix.is_partial and kind.is_repair:
-            fix = self._with_nodes(fix.edits) or fix
-        kind = kind if is_repair else self.kind_of(fix.edits)  # also with a second step
+            fix = self._repair_with_new_nodes(fix.edits) or fix
+        if not is_repair:  # A repair keeps its kind, whatever was added to it.
+            kind = self.kind_of(fix.edits)
         return replace(fix, repairs_cause=is_repair, stated_kind=kind)
 
-    def _with_nodes(self, edits: Edits) -> Candidate | None:
-        """Return a repair that places the pod, with new nodes for the rest of its workload."""
+    def _repair_with_second_step(self, edits: Edits) -> Candidate | None:
+        """Return the first harmless fix that adds a second step to a repair, or None."""
+        for completed in islice(self._completions(edits), _MAX_COMPLETIONS):
+            fix = self._test_edits(completed)
+            # The test drops needless edits. A second step that works alone is no repair, and its
+            # wording assumes the first step.
+            if fix and not fix.harm and edits[0] in fix.edits:
+                return fix
+        return None
+
+    def _repair_with_new_nodes(self, edits: Edits) -> Candidate | None:
+        """Return a repair that places the pod, with new nodes for its siblings.
+
+        Return None unless plain copies of an existing node then solve the whole problem.
+        """
         pod, cluster = apply_all(edits, self.pod, self.cluster)
         node = next(node_copy_edits(cluster.view(pod), TargetPools(pod, cluster)), None)
         if node is None or node.differences or not self._allows((*edits, node)):
             return None
-        fix = self.schedule(edits) if self.siblings else None
-        fix = fix and self._tested(replace(fix, edits=(*edits, node)))
-        return fix if fix and fix.complete else None
+        if not self.siblings or (repair := self.schedule(edits)) is None:
+            return None
+        fix = self._simulate(replace(repair, edits=(*edits, node)))
+        return fix if fix.complete else None
 
     def _correction_without_node(self, edits: Edits) -> Candidate:
         """Return a correction that is right, although the replay then places no pod."""
         pod, cluster = apply_all(edits, self.pod, self.cluster)
         attempt = self.scheduler.attempt(cluster.view(pod), cluster)
-        if attempt.held is None and attempt.outcome > NOT_CHECKED:
-            return self._tested(Candidate(edits, may_fall_short=True))
+        is_surely_rejected = attempt.held is None and attempt.outcome > NOT_CHECKED
+        if is_surely_rejected:
+            return self._simulate(Candidate(edits, may_fall_short=True))
         return Candidate(edits, replayed=False)
 
-    def _label_of_new_node(self, edits: Edits) -> Candidate | None:
-        """Return the correction of a label if an autoscaler then adds a node for the pod."""
+    def _correction_with_scale_up(self, edits: Edits) -> Candidate | None:
+        """Return the correction of a label if an autoscaler then adds the pod's node; else None.
+
+        Without a simulator, the correction is returned untested.
+        """
         if self.hints.outcomes is None:
             return Candidate(edits, replayed=False)
-        fix = self._tested(Candidate(edits))
+        fix = self._simulate(Candidate(edits))
         return fix if fix.outcome is not None and fix.complete else None
 
     def _completions(self, edits: Edits) -> Iterator[Edits]:
-        """Yield a correction with a second step, such as a toleration, for the next rejection."""
+        """Yield the edits plus a second step, such as a toleration, against the next rejection."""
         pod, cluster = apply_all(edits, self.pod, self.cluster)
         attempt = self.scheduler.attempt(cluster.view(pod), cluster)
-        if is_fixable(attempt):
-            usable = UsableNodes.of(attempt, cluster, cannot_grow=self.hints.cannot_grow)
-            more = self._candidates(attempt, cluster, usable)
-            if isinstance(edits[0], CorrectNodeLabel):  # it selects a kind of node that exists
-                more = [each for each in more if self.kind_of(each) is not RemedyKind.NEW_POOL]
-            yield from filter(self._allows, ((*edits, *each) for each in more))
+        if not is_fixable(attempt):
+            return
+        usable = UsableNodes.of(attempt, cluster, cannot_grow=self.hints.cannot_grow)
+        steps = self._edit_sets(attempt, cluster, usable)
+        if isinstance(edits[0], CorrectNodeLabel):
+            # The corrected label selects a kind of node that exists, so no new pool is needed.
+            steps = [step for step in steps if self.kind_of(step) is not RemedyKind.NEW_POOL]
+        yield from filter(self._allows, ((*edits, *step) for step in steps))
 
-    def _replay(self, edits: Edits) -> Candidate | None:
+    def _test_edits(self, edits: Edits) -> Candidate | None:
+        """Replay and simulate the edits. Return None if they place no pod, or break a rule.
+
+        Edits that work but are forbidden are returned with `harm` set, for a "Do not" warning.
+        """
         # With fewer replicas, the pod needs no node: it is deleted.
-        fewer = isinstance(edits[0], ReduceReplicas)
-        fix = Candidate(edits) if fewer else self._without_needless_step(edits)
+        deletes_pod = isinstance(edits[0], ReduceReplicas)
+        fix = Candidate(edits) if deletes_pod else self._without_needless_step(edits)
         if fix is None:
             return None
-        if len(more := self._with_more_uncordons(fix.edits)) > len(fix.edits):
-            fix = self.schedule(more) or fix
-        reason = forbidden_reason(fix.edits, self.pod, self.cluster)
-        if rule := self._rule_against(fix, is_harmful=bool(reason)):
+        extended_edits = self._with_more_uncordons(fix.edits)
+        if len(extended_edits) > len(fix.edits):
+            fix = self.schedule(extended_edits) or fix
+        harm = forbidden_reason(fix.edits, self.pod, self.cluster)
+        if rule := self._rule_against(fix, is_harmful=bool(harm)):
             self.review.reject(Candidate(edits), rule)
             return None
-        if reason:
-            return fix.with_harm(reason)
-        tested = self._tested(fix)
-        if not tested.complete and (strategy := self._strategy_for(fix.edits)):
-            leaner = self._tested(replace(fix, edits=(*fix.edits, strategy)))
-            tested = leaner if leaner.complete else tested
-        gets_further = not tested.is_partial or (tested.outcome and tested.outcome.best.placed)
-        return tested if gets_further else None
+        if harm:
+            return fix.with_harm(harm)
+        simulated = self._simulate(fix)
+        if not simulated.complete and (strategy := self._strategy_for(fix.edits)):
+            without_surge = self._simulate(replace(fix, edits=(*fix.edits, strategy)))
+            if without_surge.complete:
+                simulated = without_surge
+        helps = not simulated.is_partial or (simulated.outcome and simulated.outcome.best.placed)
+        return simulated if helps else None
 
     def _rule_against(self, fix: Candidate, *, is_harmful: bool) -> FixRule | None:
+        """Return the rule that drops a fix although it places the pod; None if no rule does."""
         if any(map(self._is_pointless_cut, fix.edits)):
             return DEEP_CUT
-        if is_harmful:  # a mix is not worth a warning
+        if is_harmful:
+            # A harmful fix is kept for a warning, which a mix of several kinds is not worth.
             return DESTROYS if len(set(fix.codes)) > 1 else None
         return LEFT_TO_MOVES if DeletePods.code in fix.codes else None
 
-    def _tested(self, fix: Candidate) -> Candidate:
+    def _simulate(self, fix: Candidate) -> Candidate:
         """Return the fix with as many new nodes as all waiting pods need, and with its outcome."""
         if AddNode.code in fix.codes:
-            fix = self._for_all_waiting(fix)
+            fix = self._with_nodes_for_all_waiting(fix)
         outcomes = self.hints.outcomes
         may_grow = bool(self.hints.never_met) or ReduceReplicas.code in fix.codes
         if outcomes is None:
@@ -319,14 +375,17 @@ class _PodSolver(Solver[Trial]):
         return outcomes.with_least_amounts(fix, self.pod, Wanted.MAY_REACH_GOAL, may_grow=may_grow)
 
     def _without_needless_step(self, edits: Edits) -> Candidate | None:
-        """Schedule the pod with the edits, and then without each of them that it does not need."""
+        """Return a fix with only the edits that the pod needs; None if it gets no node at all."""
         fix = self.schedule(edits)
-        if fix is not None:
-            for edit in reversed(edits):
-                fewer = tuple(other for other in edits if other is not edit)
-                shorter = self.schedule(fewer) if fewer else None
-                if shorter and len(shorter.evicts) <= len(fix.evicts):
-                    edits, fix = fewer, shorter
+        if fix is None:
+            return None
+        needed_edits = edits
+        for edit in reversed(edits):
+            fewer_edits = tuple(other for other in needed_edits if other is not edit)
+            shorter_fix = self.schedule(fewer_edits) if fewer_edits else None
+            if shorter_fix and len(shorter_fix.evicts) <= len(fix.evicts):
+                needed_edits = fewer_edits
+                fix = shorter_fix
         return fix
 
     def _with_more_uncordons(self, edits: Edits) -> Edits:
@@ -340,24 +399,25 @@ class _PodSolver(Solver[Trial]):
         )
         pods = [self.attempt.pod, *map(self.cluster.view, self.siblings)]
 
-        def count(uncordons: Edits) -> int:
-            cluster = apply_all(uncordons, self.pod, self.cluster)[1]
+        def count_placed_with(uncordons: Edits) -> int:
+            _, cluster = apply_all(uncordons, self.pod, self.cluster)
             return count_placed(pods, cluster, self.scheduler) or 0
 
         placed = 0
         for name in islice(cordoned, min(len(self.siblings), _MAX_UNCORDONS)):
-            placed = placed or count(edits)
-            more = (*edits, Uncordon(name))
-            if placed == len(pods) or (higher := count(more)) <= placed:
+            placed = placed or count_placed_with(edits)
+            extended = (*edits, Uncordon(name))
+            if placed == len(pods) or (new_count := count_placed_with(extended)) <= placed:
                 break
-            edits = more
-            placed = higher
+            edits = extended
+            placed = new_count
         return edits
 
     def _is_pointless_cut(self, edit: Edit) -> bool:
         """Return whether the edit leaves next to nothing of a request that some node could meet."""
-        is_forced = not is_deep_cut(edit) or edit.resource in self.hints.never_met
-        return not is_forced and edit.size > _DEEPEST_CUT
+        if not is_deep_cut(edit) or edit.resource in self.hints.never_met:
+            return False
+        return edit.size > _DEEPEST_CUT
 
     def _strategy_for(self, edits: Edits) -> SetStrategy | None:
         """Return an edit that sets maxSurge 0 and maxUnavailable 1, to accompany new tolerations.
@@ -366,15 +426,15 @@ class _PodSolver(Solver[Trial]):
         unless `edits` only add tolerations and the Deployment has maxUnavailable 0.
         """
         workload = template_owner(self.pod, self.cluster.snapshot)
-        tolerates = all(isinstance(edit, AddToleration) for edit in edits)
-        if not tolerates or workload is None or (limits := workload.replica_limits) is None:
+        only_tolerations = all(isinstance(edit, AddToleration) for edit in edits)
+        if not only_tolerations or workload is None or (limits := workload.replica_limits) is None:
             return None
         if limits.max_unavailable or workload.metadata.controller is not None:
             return None
         return SetStrategy(f"{workload.namespace}/{workload.name}", 0, 1, workload.kind)
 
     def schedule(self, edits: Edits) -> Candidate | None:
-        """Apply the edits and schedule the pod.
+        """Apply the edits, schedule the pod, and return them as a fix that is not yet simulated.
 
         Return None if the pod gets no node. Also return None if the edits delete a pod whose
         replacement gets no node.
@@ -382,57 +442,71 @@ class _PodSolver(Solver[Trial]):
         pod, cluster = apply_all(edits, self.pod, self.cluster)
         if self._adds_useless_node(edits, cluster):
             return None
-        raised = any(isinstance(edit, RaisePriority) for edit in edits)
-        preempts = raised or (self._may_preempt and all(isinstance(e, _OPENS_NODE) for e in edits))
-        view = cluster.view(pod)
-        attempt = (
-            self.scheduler.place(view, cluster, dry_runs=True)
-            if preempts
-            else quick_attempt(view, cluster, self.scheduler)
+        raises_priority = any(isinstance(edit, RaisePriority) for edit in edits)
+        tries_preemption = raises_priority or (
+            self._may_preempt and all(isinstance(edit, _OPENS_NODE) for edit in edits)
         )
-        if attempt.winners and attempt.outcome is FilterResult.FITS:
-            if unattachable_nodes(pod, attempt.winners, cluster):
-                return None
-            placed = self.scheduler.bind(attempt.pod, cluster, attempt.winners[0])
-            resolved = [self._resolve_deletion(edit, placed) for edit in edits]
-            if None in resolved:
-                return None
-            fix = Candidate(tuple(filter(None, resolved)), nodes=attempt.winners)
-            nominated = self.cluster.nominated.get(attempt.winners[0], ()) if raised else ()
-            passed = [p.key for p in nominated if self.pod.priority <= p.priority < view.priority]
-            if passed:
-                taken = Row(Label.HARM, f"takes the room reserved for {join_names(passed)}")
-                fix = replace(fix, displaced_count=len(passed)).with_rows(taken)
-            return fix.with_other_nodes(attempt.feasible, pod, cluster)
-        preemption = attempt.preemption
-        if not preempts or preemption is None or not preemption.enabled or not preemption.nominated:
-            return None
-        best = preemption.candidates[preemption.nominated[0]]
-        if self._evicts_sibling(best.victims) or all(each.terminating for each in best.victims):
-            return None
-        if self.pod.key in stopped_with((each.key for each in best.victims), cluster.snapshot):
-            return None
-        victims = tuple(each.key for each in best.victims)
-        return Candidate(edits, tuple(preemption.nominated), dry_run_victims=victims)
+        view = cluster.view(pod)
+        if tries_preemption:
+            attempt = self.scheduler.place(view, cluster, dry_runs=True)
+        else:
+            attempt = quick_attempt(view, cluster, self.scheduler)
+        if not (attempt.winners and attempt.outcome is FilterResult.FITS):
+            return self._fix_by_preemption(edits, attempt, cluster) if tries_preemption else None
 
-    def _adds_useless_node(self, edits: Edits, after: ClusterView) -> bool:
+        if unattachable_nodes(pod, attempt.winners, cluster):
+            return None
+        cluster_with_pod = self.scheduler.bind(attempt.pod, cluster, attempt.winners[0])
+        resolved = [self._resolve_deletion(edit, cluster_with_pod) for edit in edits]
+        if None in resolved:
+            return None
+        fix = Candidate(tuple(filter(None, resolved)), nodes=attempt.winners)
+        if raises_priority:
+            fix = self._with_overtaken_pods(fix, attempt.winners[0], view.priority)
+        return fix.with_other_nodes(attempt.feasible, pod, cluster)
+
+    def _with_overtaken_pods(self, fix: Candidate, node: str, new_priority: int) -> Candidate:
+        """Return the fix with a Harm row, if the pod takes room that was kept for other pods."""
+        # The scheduler keeps room for a nominated pod only from pods that do not outrank it.
+        nominated = self.cluster.nominated.get(node, ())
+        keys = [pod.key for pod in nominated if self.pod.priority <= pod.priority < new_priority]
+        if not keys:
+            return fix
+        row = Row(Label.HARM, f"takes the room reserved for {join_names(keys)}")
+        return replace(fix, displaced_count=len(keys)).with_rows(row)
+
+    def _fix_by_preemption(
+        self, edits: Edits, attempt: Attempt, cluster: ClusterView
+    ) -> Candidate | None:
+        """Return the edits as a fix if the edited pod gets a node by preemption; else None."""
+        preemption = attempt.preemption
+        if preemption is None or not preemption.enabled or not preemption.nominated:
+            return None
+        victims = preemption.candidates[preemption.nominated[0]].victims
+        if self._evicts_sibling(victims) or all(victim.terminating for victim in victims):
+            return None
+        # An eviction can restart a whole group, such as a LeaderWorkerSet's, with the pod in it.
+        if self.pod.key in stopped_with((victim.key for victim in victims), cluster.snapshot):
+            return None
+        keys = tuple(victim.key for victim in victims)
+        return Candidate(edits, tuple(preemption.nominated), dry_run_victims=keys)
+
+    def _adds_useless_node(self, edits: Edits, edited_cluster: ClusterView) -> bool:
         """Return whether the edits only add a node, and the pod certainly still fits none.
 
         The old nodes need not be filtered again. Only the DaemonSet pods of the new node could
         open one of them, by satisfying an affinity or by evening out a topology spread.
         """
         pod = self.attempt.pod
-        (edit, *more) = edits
-        if (
-            more
-            or not isinstance(edit, AddNode)
-            or Ability.FILTER_NODE not in self.scheduler.abilities
-        ):
+        edit, *other_edits = edits
+        if other_edits or not isinstance(edit, AddNode):
             return False
-        node = after.nodes[edit.name]
+        if Ability.FILTER_NODE not in self.scheduler.abilities:
+            return False
+        node = edited_cluster.nodes[edit.name]
         if pod.affinity.required or any(other.namespace == pod.namespace for other in node.pods):
             return False
-        rules = self.scheduler.rules_if_tried(pod, after)
+        rules = self.scheduler.rules_if_tried(pod, edited_cluster)
         return rules is not None and not rules.fits(node)
 
     def _evicts_sibling(self, victims: Sequence[PodView]) -> bool:
@@ -443,15 +517,17 @@ class _PodSolver(Solver[Trial]):
             for victim in victims
         )
 
-    def _resolve_deletion(self, edit: Edit, placed: ClusterView) -> Edit | None:
+    def _resolve_deletion(self, edit: Edit, cluster_with_pod: ClusterView) -> Edit | None:
         """Turn an edit that deletes pods into a more specific edit, such as EndDeletion.
 
         A controller recreates its deleted pods, and the replacements need other nodes. Return None
-        if they get none. `placed` is the cluster in which the pending pod already has its node.
+        if they get none. In `cluster_with_pod`, the pending pod already has its node.
         """
         if not isinstance(edit, DeletePods):
             return edit
-        claims = claims_left_behind(edit.pods, self.pod, self.cluster, placed, self.scheduler)
+        claims = claims_left_behind(
+            edit.pods, self.pod, self.cluster, cluster_with_pod, self.scheduler
+        )
         if claims is None:
             return None
         if claims:
@@ -462,24 +538,30 @@ class _PodSolver(Solver[Trial]):
         return edit
 
     def with_all_harm(self, fix: Candidate) -> Candidate:
-        """Simulate more orders of events for a partial fix that may be shown."""
+        """Return a partial fix with its whole simulation, which the search has cut short.
+
+        The search stops simulating orders of events once it is clear that a fix is partial. Other
+        fixes are returned as they are.
+        """
         outcomes = self.hints.outcomes
         return outcomes.tested(fix, self.pod) if outcomes and fix.is_partial else fix
 
     def _allows(self, edits: Edits) -> bool:
         return self.hints.allows(edits) and self.review.allows(edits)
 
-    def _for_all_waiting(self, fix: Candidate) -> Candidate:
-        """Let a fix add as many nodes as all pods need that wait for such a node."""
+    def _with_nodes_for_all_waiting(self, fix: Candidate) -> Candidate:
+        """Return a fix that adds a node with enough such nodes for all pods that wait for one."""
         node = next(edit for edit in fix.edits if isinstance(edit, AddNode))
-        others = tuple(edit for edit in fix.edits if edit is not node)
-        _, cluster = apply_all(others, self.pod, self.cluster)
-        changed = (apply_all(others, pod, self.cluster)[0] for pod in (self.pod, *self.siblings))
-        pods = list(map(cluster.view, changed))
+        other_edits = tuple(edit for edit in fix.edits if edit is not node)
+        _, cluster = apply_all(other_edits, self.pod, self.cluster)
+        pods = []
+        for pod in (self.pod, *self.siblings):
+            edited_pod, _ = apply_all(other_edits, pod, self.cluster)
+            pods.append(cluster.view(edited_pod))
         competitors = find_competitors(node, pods, cluster, self.scheduler)
         if not (competitors or self.siblings):
             return fix
         plan = plan_nodes(node, [*pods, *competitors], cluster, self.scheduler)
-        place = fix.edits.index(node)
-        edits = (*others[:place], *plan.edits, *others[place:])
+        index = fix.edits.index(node)
+        edits = (*other_edits[:index], *plan.edits, *other_edits[index:])
         return replace(fix, edits=edits, is_estimate=plan.is_estimate)

@@ -1,4 +1,9 @@
-"""The nodes that a Pending pod is meant for, which decide whether a fix borrows others."""
+"""Decides whether a fix would send a Pending pod to nodes that are not meant for it.
+
+A new toleration is a good fix if the pod can use no node at all. If the pod has suitable nodes that
+are merely full, the same toleration "borrows" the nodes of others. Such a fix gets the kind
+`BORROW_NODES`, which is one of the least preferred.
+"""
 
 from typing import Final, Self
 
@@ -32,8 +37,9 @@ from kschedx.replay.engine.causes.room import (
     TooManyPods,
 )
 
-_RULES: Final = (UntoleratedTaint, NodeAffinityMismatch)
-_OF_PLACE: Final = (*_RULES, VolumeOutOfReach)
+_RULE_CAUSES: Final = (UntoleratedTaint, NodeAffinityMismatch)
+_PLACEMENT_CAUSES: Final = (*_RULE_CAUSES, VolumeOutOfReach)
+"""The causes that rule a node out, whatever other pods run on it."""
 
 
 class UsableNodes(Record):
@@ -43,74 +49,95 @@ class UsableNodes(Record):
     closed: frozenset[str]
     """The deliberately cordoned control-plane nodes; empty if the pod needs one of them."""
     exist: bool
-    """Whether its selector, affinity, tolerations, resources and volumes allow any node."""
+    """Whether the pod's selector, affinity, tolerations, hardware and volumes allow any node."""
     are_only_full: bool = False
-    """Whether one of those would take the pod if other pods left it room, and more can be had."""
+    """Whether some node lacks nothing but free room, and the pod's pools can still grow."""
 
     @classmethod
     def of(cls, attempt: Attempt, cluster: ClusterView, *, cannot_grow: bool) -> Self:
+        """Return the usable nodes of the pod that `attempt` has failed to place.
+
+        `cannot_grow` says that the pod's pools get no new nodes, as when the cloud has none.
+        """
         closed = closed_control_plane(attempt.pod.pod, cluster)
-        for_workers = False
-        by_node = attempt.grouped.causes
-        for name in sorted(by_node, key=closed.__contains__):
-            if name in closed and for_workers:
+        # The closed nodes come last, and count only if the pod's volumes rule out all the others.
+        volumes_allow_a_worker = False
+        causes_by_node = attempt.grouped.causes
+        for name in sorted(causes_by_node, key=closed.__contains__):
+            if name in closed and volumes_allow_a_worker:
                 break
-            causes = [c for c in by_node[name] if c.outcome > NOT_CHECKED and not _passes(c)]
-            final = [c for c in causes if isinstance(c, _OF_PLACE) or _is_absent(c)]
-            if not final:
+            permanent_causes = [cause for cause in causes_by_node[name] if _is_permanent(cause)]
+            if not permanent_causes:
                 return cls(
                     cluster,
                     frozenset(() if name in closed else closed),
                     exist=True,
-                    are_only_full=not cannot_grow and _is_any_only_full(attempt),
+                    are_only_full=not cannot_grow and _is_any_node_only_full(attempt),
                 )
-            if all(isinstance(cause, _RULES) or _is_absent(cause) for cause in final):
-                for_workers = for_workers or name not in closed
+            volumes_allow_node = all(
+                isinstance(cause, _RULE_CAUSES) or _lacks_hardware(cause)
+                for cause in permanent_causes
+            )
+            if volumes_allow_node and name not in closed:
+                volumes_allow_a_worker = True
         return cls(cluster, frozenset(closed), exist=False)
 
     def kind_of(self, edits: Edits) -> RemedyKind:
-        """Return the kind of a fix for this pod."""
+        """Return the kind of fix that these edits are for this pod."""
         borrows = any(map(self._borrows, edits))
         return RemedyKind.BORROW_NODES if borrows else kind_in(edits, self.cluster)
 
     def _borrows(self, edit: Edit) -> bool:
+        """Return whether the edit opens nodes to the pod that are not meant for it."""
         if isinstance(edit, Uncordon):
             return edit.node in self.closed
         if isinstance(edit, RemoveTaint) and self._reserves_pool(edit):
             return True
         if isinstance(edit, DropNodeSelector | DropNodeAffinity):
-            return self.are_only_full  # a selector that matches nodes is meant
+            # A selector that matches existing nodes is intended, and no mistake.
+            return self.are_only_full
         return self.exist and isinstance(edit, AddToleration | RemoveTaint | LabelNode)
 
     def _reserves_pool(self, edit: RemoveTaint) -> bool:
-        """Return whether all nodes of a pool have the taint, so that it is no leftover."""
+        """Return whether all nodes of the pool have the taint, which shows that it is intended."""
         pool = pools_of(self.cluster).by_node[edit.node]
-        is_shared = pool.is_labelled and len(pool.nodes) > 1
-        return is_shared and edit.taint in self.cluster.cached_for_pods(_common_taints, pool.nodes)
+        has_several_nodes = pool.is_labelled and len(pool.nodes) > 1
+        return has_several_nodes and edit.taint in self.cluster.cached_for_pods(
+            _common_taints, pool.nodes
+        )
 
 
-def _is_any_only_full(attempt: Attempt) -> bool:
-    def is_full(cause: Cause) -> bool:
+def _is_any_node_only_full(attempt: Attempt) -> bool:
+    """Return whether some node rejects the pod only for its other pods, or only temporarily."""
+
+    def can_pass(cause: Cause) -> bool:
         if isinstance(cause, InsufficientResource):
             return cause.requested <= cause.allocatable
-        return isinstance(cause, TooManyPods) or _passes(cause)
+        return isinstance(cause, TooManyPods) or _is_temporary(cause)
 
-    return any(causes and all(map(is_full, causes)) for causes in attempt.grouped.causes.values())
+    return any(causes and all(map(can_pass, causes)) for causes in attempt.grouped.causes.values())
 
 
 def _common_taints(cluster: ClusterView, nodes: tuple[str, ...]) -> set[Taint]:
     return set.intersection(*(set(permanent_taints(cluster.nodes[name].node)) for name in nodes))
 
 
-def _passes(cause: Cause) -> bool:
+def _is_permanent(cause: Cause) -> bool:
+    """Return whether a cause rules the node out, however long the pod waits."""
+    if cause.outcome <= NOT_CHECKED or _is_temporary(cause):
+        return False
+    return isinstance(cause, _PLACEMENT_CAUSES) or _lacks_hardware(cause)
+
+
+def _is_temporary(cause: Cause) -> bool:
     """Return whether the node rejects the pod only temporarily, such as because of a cordon."""
     if isinstance(cause, UntoleratedTaint):
         return cause.key.startswith(TEMPORARY) or is_startup_taint(cause.key)
     return isinstance(cause, NodeCordoned)
 
 
-def _is_absent(cause: Cause) -> bool:
+def _lacks_hardware(cause: Cause) -> bool:
     """Return whether the node has none of the hardware that the pod asks for."""
     if isinstance(cause, TOO_FEW_DEVICES.if_loaded):
-        return any(not each.matching_count for each in cause.lacking)
+        return any(not request.matching_count for request in cause.lacking)
     return isinstance(cause, InsufficientResource) and not cause.allocatable

@@ -1,4 +1,9 @@
-"""The manual steps for a workload that waits for Kueue."""
+"""Advice for a job that waits for Kueue, where no replay of Kueue can test the result.
+
+Each diagnosis of why the job is not admitted has its own advice, such as "create the missing
+ResourceFlavor" or "read the log of Kueue's controller". A `ManualStep` is one such piece of advice,
+and `AdmissionEvidence` is what is known about the job's Workload and its queues.
+"""
 
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
@@ -43,81 +48,92 @@ from kschedx.replay.kueue.results import (
 )
 
 ADMINISTRATOR: Final = "the queue's administrator"
-_QUOTAS: Final = {"name": "FLAVOR", "resources": [{"name": "RESOURCE", "nominalQuota": "AMOUNT"}]}
+_EXAMPLE_FLAVOR_QUOTAS: Final = {
+    "name": "FLAVOR",
+    "resources": [{"name": "RESOURCE", "nominalQuota": "AMOUNT"}],
+}
 _NEW_SPECS: Final[Mapping[str, Mapping[str, object]]] = {
     "ResourceFlavor": {"nodeLabels": {"LABEL_OF_ITS_NODES": "VALUE"}},
     "AdmissionCheck": {"controllerName": "ITS_CONTROLLER"},
     "ClusterQueue": {
         "namespaceSelector": {},
-        "resourceGroups": [{"coveredResources": ["RESOURCE"], "flavors": [_QUOTAS]}],
+        "resourceGroups": [{"coveredResources": ["RESOURCE"], "flavors": [_EXAMPLE_FLAVOR_QUOTAS]}],
     },
 }
+"""The spec to show for a missing object of each kind. The user fills in the words in capitals."""
 
 
-def admission_steps(found: AdmissionDiagnosis, evidence: AdmissionEvidence) -> Iterator[ManualStep]:
-    """Yield the advice for a diagnosis that no simulation can test."""
-    match found:
-        case _ if found.lasting:
-            yield from _lasting_steps(found, evidence)
+def admission_steps(
+    diagnosis: AdmissionDiagnosis, evidence: AdmissionEvidence
+) -> Iterator[ManualStep]:
+    """Yield the untested advice for the diagnosis of a job that Kueue has not started."""
+    match diagnosis:
+        case _ if diagnosis.lasting:
+            yield from _steps_for_lasting_fault(diagnosis, evidence)
         case WorkloadHeld() | AdmissionNotChecked():
             yield describe_workload(evidence)
         case AdmittedButSuspended():
             yield check_controller()
         case EvictsOthers():
-            yield advise_waiting(f"Wait, and tell the owner of {evidence.names(found.victims)}")
+            yield advise_waiting(f"Wait, and tell the owner of {evidence.names(diagnosis.victims)}")
         case AdmissionCheckOpen():
-            yield from _admission_check_open(found, evidence)
+            yield from _steps_for_open_check(diagnosis, evidence)
         case AdmissibleNow():
-            yield from _admissible_now(evidence)
+            yield from _steps_if_admissible(evidence)
         case VictimsNotLeaving():
-            yield from _victims_not_leaving(found, evidence)
+            yield from _steps_for_stuck_victim(diagnosis, evidence)
         case BehindTheHead():
-            yield from _behind_the_head(found, evidence)
+            yield from _steps_for_blocking_head(diagnosis, evidence)
         case QuotaUsed():
-            yield from _quota_used(evidence)
+            yield from _steps_for_used_quota(evidence)
 
 
-def _lasting_steps(found: AdmissionDiagnosis, evidence: AdmissionEvidence) -> Iterator[ManualStep]:
-    match found:
+def _steps_for_lasting_fault(
+    diagnosis: AdmissionDiagnosis, evidence: AdmissionEvidence
+) -> Iterator[ManualStep]:
+    """Yield the advice for a fault that stays until somebody changes the job or its queue."""
+    match diagnosis:
         case NoWorkload():
-            yield _no_workload(evidence)
+            yield _step_for_missing_workload(evidence)
         case QueueInactive():
-            yield from _queue_inactive(evidence)
+            yield from _steps_for_inactive_queue(evidence)
         case InvalidRequests():
-            yield from _invalid_requests(found, evidence)
+            yield from _steps_for_invalid_requests(diagnosis, evidence)
         case NoSuitableFlavor():
-            yield from _no_suitable_flavor(found, evidence)
+            yield from _steps_for_excluded_flavor(diagnosis, evidence)
 
 
-def _no_workload(evidence: AdmissionEvidence) -> ManualStep:
-    _, action, lacking = why_no_workload(evidence)
+def _step_for_missing_workload(evidence: AdmissionEvidence) -> ManualStep:
+    """Return the advice for a job for which Kueue has created no Workload."""
+    _, action, missing_prerequisite = why_no_workload(evidence)
     selector = evidence.kueue.replay.settings.managed_jobs_namespace_selector
-    setting = checks.manifest("configmap", "kueue-system/kueue-manager-config", "that setting")
-    events = checks.warnings(evidence.namespace, "why a pod or the Workload is not created")
-    match lacking:
+    settings_check = checks.manifest(
+        "configmap", "kueue-system/kueue-manager-config", "that setting"
+    )
+    events_check = checks.warnings(evidence.namespace, "why a pod or the Workload is not created")
+    match missing_prerequisite:
         case Prerequisite.NAMESPACE if selector:
             namespace = evidence.snapshot.all(Namespace)[evidence.namespace]
-            step = managing_step(action, selector, namespace).with_check(setting)
+            step = managing_step(action, selector, namespace).with_check(settings_check)
         case Prerequisite.PODS:
-            step = ManualStep(action, remedy=RemedyKind.CREATE_MISSING).with_check(events)
+            step = ManualStep(action, remedy=RemedyKind.CREATE_MISSING).with_check(events_check)
         case Prerequisite.PRIORITY_CLASS:
-            wanted = evidence.queued.metadata.labels[PRIORITY_LABEL]
-            diff = new_object("WorkloadPriorityClass", wanted, {"value": "PRIORITY"}, "")
-            step = ManualStep(action, diff=diff, remedy=RemedyKind.CREATE_MISSING).with_check(
-                events
-            )
+            class_name = evidence.queued.metadata.labels[PRIORITY_LABEL]
+            diff = new_object("WorkloadPriorityClass", class_name, {"value": "PRIORITY"}, "")
+            step = ManualStep(action, diff=diff, remedy=RemedyKind.CREATE_MISSING)
+            step = step.with_check(events_check)
         case Prerequisite.FRAMEWORK:
-            added = f"+ - {evidence.queued.integration.framework}"
-            diff = Diff(SETTINGS, "integrations.frameworks", (added,))
-            step = ManualStep(action, diff=diff, remedy=RemedyKind.CORRECT_VALUE).with_check(
-                setting
-            )
+            added_line = f"+ - {evidence.queued.integration.framework}"
+            diff = Diff(SETTINGS, "integrations.frameworks", (added_line,))
+            step = ManualStep(action, diff=diff, remedy=RemedyKind.CORRECT_VALUE)
+            step = step.with_check(settings_check)
         case _:
             return check_controller()
     return replace(step, result="Kueue makes the Workload, and puts it in its queue")
 
 
-def _queue_inactive(evidence: AdmissionEvidence) -> Iterator[ManualStep]:
+def _steps_for_inactive_queue(evidence: AdmissionEvidence) -> Iterator[ManualStep]:
+    """Yield a step for each object that the ClusterQueue lacks, or that is not active."""
     if evidence.verdict.obstacle is QueueObstacle.NO_CLUSTER_QUEUE:
         name = evidence.queue_name.removeprefix("ClusterQueue ")
         yield _creation_step("ClusterQueue", [name], "Kueue puts the workload in that queue")
@@ -129,47 +145,53 @@ def _queue_inactive(evidence: AdmissionEvidence) -> Iterator[ManualStep]:
         elif inactivity.names:
             is_flavor = inactivity.reason == "FlavorNotFound"
             kind = "ResourceFlavor" if is_flavor else "AdmissionCheck"
-            others = ", unless its other faults remain" if evidence.inactive[1:] else ""
-            result = f"the queue becomes active{others}"
+            result = "the queue becomes active"
+            if len(evidence.inactive) > 1:
+                result += ", unless its other faults remain"
             yield _creation_step(kind, inactivity.names, result)
 
 
-def _invalid_requests(found: InvalidRequests, evidence: AdmissionEvidence) -> Iterator[ManualStep]:
+def _steps_for_invalid_requests(
+    diagnosis: InvalidRequests, evidence: AdmissionEvidence
+) -> Iterator[ManualStep]:
     yield ManualStep(
-        f"Recreate it with valid amounts of {join_few_names(found.resources)}",
+        f"Recreate it with valid amounts of {join_few_names(diagnosis.resources)}",
         result="Kueue accepts its requests",
         confirm=kubectl("describe", "limitranges", "-n", evidence.namespace),
         look_for="Min and Max",
         diff=diff_of(
             "Its pod template",
             {},
-            dict.fromkeys(found.resources, "VALID_AMOUNT"),
+            dict.fromkeys(diagnosis.resources, "VALID_AMOUNT"),
             "spec.containers[*].resources.requests",
         ),
         remedy=RemedyKind.CORRECT_VALUE,
     )
 
 
-def _no_suitable_flavor(
-    found: NoSuitableFlavor, evidence: AdmissionEvidence
+def _steps_for_excluded_flavor(
+    diagnosis: NoSuitableFlavor, evidence: AdmissionEvidence
 ) -> Iterator[ManualStep]:
-    specs = {each.name: each.template.spec for each in evidence.workload.spec.pod_sets}
+    """Yield at most one step, which widens the pods' node affinity to a flavor that it excludes."""
+    specs = {pod_set.name: pod_set.template.spec for pod_set in evidence.workload.spec.pod_sets}
     owner = evidence.queued.owner
+    # A misfit is a reason why the pod set that waits cannot use a flavor.
     misfits = evidence.stuck.misfits if evidence.stuck else ()
-    pods = f"pod set {found.pod_set}" if len(specs) > 1 else f"{owner.kind} {owner.name}"
+    pods = f"pod set {diagnosis.pod_set}" if len(specs) > 1 else f"{owner.kind} {owner.name}"
     for name in (misfit.flavor for misfit in misfits if isinstance(misfit, FlavorLabels)):
         labels = evidence.snapshot.all(ResourceFlavor)[name].spec.node_labels
-        if diff := affinity_diff(pods, specs[found.pod_set], labels):
+        if diff := affinity_diff(pods, specs[diagnosis.pod_set], labels):
             action = f"Recreate it with a node affinity that matches flavor {name}"
             result = "its affinity no longer excludes that flavor"
             yield ManualStep(action, result=result, remedy=RemedyKind.RELAX_RULE, diff=diff)
             return
 
 
-def _admission_check_open(
-    found: AdmissionCheckOpen, evidence: AdmissionEvidence
+def _steps_for_open_check(
+    diagnosis: AdmissionCheckOpen, evidence: AdmissionEvidence
 ) -> Iterator[ManualStep]:
-    check = evidence.snapshot.get(AdmissionCheck, found.checks[0]) or AdmissionCheck()
+    """Yield where to look for the reason why the first open AdmissionCheck has not passed."""
+    check = evidence.snapshot.get(AdmissionCheck, diagnosis.checks[0]) or AdmissionCheck()
     controller = check.spec.controller_name
     if controller.endswith("/provisioning-request"):
         action = "Read what the autoscaler says in the ProvisioningRequest"
@@ -177,11 +199,12 @@ def _admission_check_open(
         yield _kubectl_step(action, *command, look_for="the condition Provisioned")
     else:
         action = f"Read the log of {controller or 'the controller'}, which answers the check"
-        yield _kubectl_step(action, "describe", "admissioncheck", found.checks[0])
+        yield _kubectl_step(action, "describe", "admissioncheck", diagnosis.checks[0])
 
 
-def _admissible_now(evidence: AdmissionEvidence) -> Iterator[ManualStep]:
-    if evidence.fit and evidence.fit.is_blocked:
+def _steps_if_admissible(evidence: AdmissionEvidence) -> Iterator[ManualStep]:
+    """Yield the advice for a Workload that the queue can admit right now."""
+    if evidence.fit and evidence.fit.is_blocked:  # Its pods would get quota, but no nodes.
         action = "Add nodes for its flavor, or make room on those that exist"
         yield ManualStep(
             action,
@@ -192,29 +215,37 @@ def _admissible_now(evidence: AdmissionEvidence) -> Iterator[ManualStep]:
                 "resourceflavors", "-o", "yaml", look_for="the nodeLabels that a new node needs"
             )
         )
+    # The Workload exists in the cluster, so Kueue should have admitted it.
     if evidence.is_real:
         yield check_controller()
 
 
-def _victims_not_leaving(
-    found: VictimsNotLeaving, evidence: AdmissionEvidence
+def _steps_for_stuck_victim(
+    diagnosis: VictimsNotLeaving, evidence: AdmissionEvidence
 ) -> Iterator[ManualStep]:
-    for pod in evidence.kueue.index.by_key[found.victims[0]].pods[:1]:
-        action = f"Find out with its owner why pod {pod.name} does not end"
-        yield _kubectl_step(
-            action, "describe", "pod", pod.name, "-n", pod.namespace, look_for="its events"
-        )
+    """Yield where to look if an evicted Workload does not give its quota back."""
+    pods = evidence.kueue.index.by_key[diagnosis.victims[0]].pods
+    if not pods:
+        yield check_controller()
         return
-    yield check_controller()
+    pod = pods[0]
+    action = f"Find out with its owner why pod {pod.name} does not end"
+    yield _kubectl_step(
+        action, "describe", "pod", pod.name, "-n", pod.namespace, look_for="its events"
+    )
 
 
-def _behind_the_head(found: BehindTheHead, evidence: AdmissionEvidence) -> Iterator[ManualStep]:
-    command = kschedx("why", evidence.kueue.index.by_key[found.head].target)
-    action = f"See what would help {evidence.name(found.head)}"
+def _steps_for_blocking_head(
+    diagnosis: BehindTheHead, evidence: AdmissionEvidence
+) -> Iterator[ManualStep]:
+    """Yield the advice to examine the Workload at the head of the queue, which blocks this one."""
+    command = kschedx("why", evidence.kueue.index.by_key[diagnosis.head].target)
+    action = f"See what would help {evidence.name(diagnosis.head)}"
     yield ManualStep(action, confirm=command, changes=False, remedy=RemedyKind.ADD_MACHINES)
 
 
-def _quota_used(evidence: AdmissionEvidence) -> Iterator[ManualStep]:
+def _steps_for_used_quota(evidence: AdmissionEvidence) -> Iterator[ManualStep]:
+    """Yield the advice to wait for the other job that holds the most of the scarce quota."""
     for key in evidence.holders(evidence.shortfalls[0]):
         if evidence.about(key).queued.owner != evidence.queued.owner:
             action = f"Wait for {evidence.name(key)}, and ask its owner when it ends"
@@ -226,6 +257,7 @@ def _quota_used(evidence: AdmissionEvidence) -> Iterator[ManualStep]:
 
 
 def _creation_step(kind: str, names: Sequence[str], result: str) -> ManualStep:
+    """Return the advice to create missing objects of Kueue. `result` says what that achieves."""
     action = f"Create {noun_and_names(kind, names)}"
     ask = Row(Label.ASK, ADMINISTRATOR)
     diff = new_object(kind, names[0], _NEW_SPECS[kind])

@@ -1,7 +1,8 @@
-"""Fixes for a pod group that does not start.
+"""Searches for fixes for a Volcano PodGroup (a gang) that does not start.
 
-A fix may change the group, its queue or other groups. Each edit is replayed in a scheduling session
-that includes all queues.
+A fix may change the group, its queue, the nodes or other groups, such as "raise the queue's
+capability" or "lower minMember". Each fix is tested by replaying a session: one round of the
+scheduler's decisions about all queues and groups. A `Batch` is the result of a session.
 """
 
 from collections.abc import Iterable, Iterator
@@ -62,9 +63,11 @@ from kschedx.replay.engine.scheduler import Scheduler
 from kschedx.replay.simulate.outcome import Outcome, Stop, StopCode
 
 MAX_QUEUE_WEIGHT: Final = 1024
+"""The weight from which the search works down to the lowest one that is enough."""
 _CAPACITY_CAUSES: Final = (BeyondDeserved, ClusterFull, ClusterOvercommitted, QueueFull)
 """The reasons for a pod group to wait that adding nodes may remove, such as a full queue."""
 _MAX_NODES: Final = 8
+"""How many rejecting nodes are examined. A fix may add as many nodes, even for a small group."""
 _MAX_OTHER_GROUPS: Final = 3
 """Maximum number of other pod groups that the search tries to suspend, one at a time."""
 
@@ -75,115 +78,138 @@ class GroupSolver(Solver[Trial]):
 
     group: Group
     batch: Batch
+    """The session without any edit, in which the group does not start."""
     cluster: ClusterView
     scheduler: Scheduler
     server: Release
+    """The cluster's version of Kubernetes."""
     sessions: int = 0
+    """The number of sessions that the search has replayed."""
 
     def solve(self, review: Review) -> list[Candidate]:
-        """Return the edits with which the group starts."""
-        found = search(self, SearchLimits(max_per_kind=1), review)
+        """Return the fixes with which more of the group's pods start, one of each kind."""
+        fixes = search(self, SearchLimits(max_per_kind=1), review)
         review.replays = self.sessions
-        return found
+        return fixes
 
     def trials(self) -> Iterator[Trial]:
-        return map(Trial, dict.fromkeys(filter(None, self._candidates())))
+        return map(Trial, dict.fromkeys(filter(None, self._edit_sets())))
 
     def replay(self, trial: Trial) -> Candidate | None:
-        key = self.group.key
-        session = cache(self._session_with)
-        outcome = cache(lambda edits: self._outcome_in(session(edits) or self.batch))
+        """Return the trial as a fix with the mildest amounts; None if it starts no further pod."""
+        session_with = cache(self._session_with)
+        outcome_with = cache(lambda edits: self._outcome_in(session_with(edits) or self.batch))
 
         def helps(edits: Edits) -> bool:
-            return outcome(edits).placed > self._without_edits.placed
+            return outcome_with(edits).placed > self._outcome_without_edits.placed
 
         def starts_all(edits: Edits) -> bool:
-            return helps(edits) and outcome(edits).reaches_goal
+            return helps(edits) and outcome_with(edits).reaches_goal
 
-        lacking = max(self.group.min_member, len(self.group.members)) - self.group.placed
-        more = max(lacking, _MAX_NODES - 1)
-        amounts = (fitted(trial.edits, goal, more) for goal in (starts_all, helps))
-        if not (edits := next(filter(None, amounts), ())) or (batch := session(edits)) is None:
+        # `fitted` may raise the amounts in the edits by what this many more pods need.
+        unplaced = max(self.group.min_member, len(self.group.members)) - self.group.placed
+        more_pods = max(unplaced, _MAX_NODES - 1)
+        edits = fitted(trial.edits, starts_all, more_pods) or fitted(trial.edits, helps, more_pods)
+        if not edits or (batch := session_with(edits)) is None:
             return None
-        losers = groups_that_lose(key, self.batch, batch)
-        prices = tuple(group_prices(edits[0], losers))
+
+        losers = groups_that_lose(self.group.key, self.batch, batch)
+        drawbacks = tuple(group_prices(edits[0], losers))
         fix = Candidate(
-            edits, harm=forbidden_reason(edits, self.member(), self.cluster), drawbacks=prices
+            edits,
+            harm=forbidden_reason(edits, self.member(), self.cluster),
+            drawbacks=drawbacks,
+            displaced_count=len(losers.waiting) + len(losers.evicted),
         )
-        fix = replace(fix, displaced_count=len(losers.waiting) + len(losers.evicted))
+        # A toleration that has a drawback sends the pods to nodes that are meant for others.
         if AddToleration in map(type, edits) and any(prices_of(edits, self.member(), self.cluster)):
             fix = replace(fix, stated_kind=RemedyKind.BORROW_NODES)
-        return fix.with_outcome(outcome(edits)).with_rows(*(Row(Label.HARM, p) for p in prices))
+        harm_rows = (Row(Label.HARM, drawback) for drawback in drawbacks)
+        return fix.with_outcome(outcome_with(edits)).with_rows(*harm_rows)
 
-    # Candidates
+    # The edits to try.
 
-    def _candidates(self) -> Iterator[Edits]:
+    def _edit_sets(self) -> Iterator[Edits]:
+        """Yield the sets of edits to try, in order. Some may be empty or repeated."""
         group = self.group
         queues = self.cluster.snapshot.all(Queue)
         queue = queues.get(group.queue)
-        if queue is None:
+        if queue is None:  # The queue's name may be misspelt.
             for name in closest_names(group.queue, queues, 1):
                 yield (ChangeQueue(group.key, name),)
             return
-        causes = [*group.not_admitted, *group.waits, *(c for m in group.members for c in m.causes)]
-        yield from (self._for_cause(cause, queue) for cause in causes)
-        single = chain(
+        for cause in (*group.not_admitted, *group.waits, *self._member_causes()):
+            yield self._queue_edits(cause, queue)
+        single_edits = chain(
             self._placement_edits(),
             self._new_node_edits(),
             self._min_member_edits(),
             islice(self._suspension_edits(), _MAX_OTHER_GROUPS),
             self._priority_edits(),
         )
-        yield from ((edit,) for edit in single)
+        yield from ((edit,) for edit in single_edits)
 
-    def _for_cause(self, cause: Cause, queue: Queue) -> Edits:
+    def _member_causes(self) -> list[Cause]:
+        """Return the causes that hold back single pods of the group, whatever the node."""
+        return [cause for member in self.group.members for cause in member.causes]
+
+    def _queue_edits(self, cause: Cause, queue: Queue) -> Edits:
+        """Return the edits of the queue that may remove a cause; () if there are none."""
         waiting = max(1, sum(not member.has_node for member in self.group.members))
         match cause:
             case QueueNotOpen():
                 return (OpenQueue(queue.name),)
             case QueueFull(shortages=shortages):
-                return _raises(RaiseCapability, queue, shortages, 1)
+                # This shortage is about the whole group. Those below are about one pod.
+                return _raise_queue_amounts(RaiseCapability, queue, shortages, 1)
             case BeyondDeserved(shortages=shortages, at_most=True):
-                return _raises(RaiseCapability, queue, shortages, waiting)
+                return _raise_queue_amounts(RaiseCapability, queue, shortages, waiting)
             case BeyondDeserved(shortages=shortages) if queue.spec.deserved:
-                return _raises(RaiseDeserved, queue, shortages, waiting)
+                return _raise_queue_amounts(RaiseDeserved, queue, shortages, waiting)
             case BeyondDeserved() | QueueOverused() if not queue.spec.deserved:
+                # Without spec.deserved, the queue's share follows from its weight.
                 return (RaiseWeight(queue.name, queue.spec.weight, MAX_QUEUE_WEIGHT),)
         return ()
 
     def _placement_edits(self) -> Iterator[Edit]:
-        """Yield edits that could get a node for the group's first unscheduled pod."""
-        member = next((m for m in self.group.members if m.traces and not m.has_node), None)
-        pod = self.cluster.waiting.get(member.pod) if member is not None else None
-        if member is None or pod is None:
+        """Yield edits that could get a node for the group's first pod that fits none."""
+        rejected = (
+            member for member in self.group.members if member.traces and not member.has_node
+        )
+        member = next(rejected, None)
+        if member is None or (pod := self.cluster.waiting.get(member.pod)) is None:
             return
-        # Every pod without a controller would need a change of its own.
-        one_template = pod.pod.metadata.controller is not None or len(self.group.members) == 1
-        kinds = (NodeEdit, PodEdit) if one_template else (NodeEdit,)
-        for name, trace in list(member.traces.items())[:_MAX_NODES]:
-            if len(trace.causes) == 1:
-                blocked = PodAndRejectingNode(pod, self.cluster.nodes[name], self.cluster)
-                found = edits_for(trace.causes[0], blocked)
-                yield from (e for e in found if isinstance(e, kinds))
+        # Without a controller, every pod would need a change of its own, so only nodes are changed.
+        has_one_template = pod.pod.metadata.controller is not None or len(self.group.members) == 1
+        kinds = (NodeEdit, PodEdit) if has_one_template else (NodeEdit,)
+        for name, trace in islice(member.traces.items(), _MAX_NODES):
+            if len(trace.causes) == 1:  # One edit removes only one cause.
+                pod_and_node = PodAndRejectingNode(pod, self.cluster.nodes[name], self.cluster)
+                edits = edits_for(trace.causes[0], pod_and_node)
+                yield from (edit for edit in edits if isinstance(edit, kinds))
 
     def _new_node_edits(self) -> Iterator[Edit]:
-        """Yield an edit that adds a copy of an existing node.
+        """Yield at most one edit, which adds a copy of an existing node.
 
         It copies the node on which a pod of the group comes closest to fitting.
         """
-        nearest: dict[str, int] = {}
+        shortfall_by_node: dict[str, int] = {}
         for member in self.group.members:
             for name, trace in member.traces.items():
-                missing = [cause.short_by() for cause in trace.causes]
-                apart = all(isinstance(c, PodToBeApartFrom | RepelledByPod) for c in trace.causes)
-                if missing and (apart or all(short is not None for short in missing)):
-                    nearest.setdefault(name, sum(short or 0 for short in missing))
-        if not nearest:
-            nearest = dict.fromkeys(self._node_with_scarce_resources(), 0)
-        nodes = (self.cluster.nodes[name] for name in sorted(nearest, key=nearest.__getitem__))
-        asked = self.cluster.view(self.member()).spec_requests
-        for edit in islice(filter(None, map(node_like, nodes)), 1):
-            yield edit.with_capacity_for(asked, self.cluster)
+                # An empty copy helps against anti-affinity, and against causes that have an amount.
+                amounts = [cause.short_by() for cause in trace.causes]
+                is_anti_affinity = all(
+                    isinstance(cause, PodToBeApartFrom | RepelledByPod) for cause in trace.causes
+                )
+                if amounts and (is_anti_affinity or None not in amounts):
+                    shortfall_by_node.setdefault(name, sum(amount or 0 for amount in amounts))
+        if not shortfall_by_node:
+            shortfall_by_node = dict.fromkeys(self._node_with_scarce_resources(), 0)
+        requests = self.cluster.view(self.member()).spec_requests
+        for name in sorted(shortfall_by_node, key=shortfall_by_node.__getitem__):
+            if edit := node_like(self.cluster.nodes[name]):
+                yield edit.with_capacity_for(requests, self.cluster)
+                return
 
     def _node_with_scarce_resources(self) -> Iterator[str]:
         """Yield the name of the node that has the most of the resources that the pod group lacks.
@@ -191,14 +217,16 @@ class GroupSolver(Solver[Trial]):
         Nodes are compared by their allocatable amounts. Nothing is yielded unless the cluster or
         the queue is short of a resource.
         """
-        causes = (*self.group.not_admitted, *(c for m in self.group.members for c in m.causes))
-        full = (c.shortages for c in causes if isinstance(c, _CAPACITY_CAUSES))
-        names = {each.resource for shortages in full for each in shortages}
+        scarce: set[str] = set()
+        for cause in (*self.group.not_admitted, *self._member_causes()):
+            if isinstance(cause, _CAPACITY_CAUSES):
+                scarce.update(shortage.resource for shortage in cause.shortages)
         nodes = self.cluster.nodes.values()
-        if names and nodes:
-            yield max(
-                nodes, key=lambda node: [node.allocatable.get(n, 0) for n in sorted(names)]
-            ).name
+        if scarce and nodes:
+            largest = max(
+                nodes, key=lambda node: [node.allocatable.get(name, 0) for name in sorted(scarce)]
+            )
+            yield largest.name
 
     def _min_member_edits(self) -> Iterator[Edit]:
         """Yield an edit that lowers `minMember` to the pods that fit. `fitted` may raise that."""
@@ -208,11 +236,12 @@ class GroupSolver(Solver[Trial]):
     def _suspension_edits(self) -> Iterator[Edit]:
         """Yield edits that each suspend another admitted job of the queue that has not started."""
         for key, other in self.batch.groups.items():
-            item = self.cluster.snapshot.get(PodGroup, key)
-            holds = other.queue == self.group.queue and other.phase_before == "Inqueue"
-            if key == self.group.key or item is None or not holds:
+            pod_group = self.cluster.snapshot.get(PodGroup, key)
+            # A group in the phase Inqueue counts against its queue, although it does not run yet.
+            holds_quota = other.queue == self.group.queue and other.phase_before == "Inqueue"
+            if key == self.group.key or pod_group is None or not holds_quota:
                 continue
-            if job := job_of(item, self.cluster.snapshot):
+            if job := job_of(pod_group, self.cluster.snapshot):
                 yield SuspendJob(key, f"{job.namespace}/{job.name}")
 
     def _priority_edits(self) -> Iterator[Edit]:
@@ -232,10 +261,11 @@ class GroupSolver(Solver[Trial]):
             for item in self.cluster.snapshot.all(PriorityClass).values()
             if item.value > self.group.priority and not item.name.startswith("system-")
         )
-        for value, name in classes[-1:]:
-            yield RaiseGroupPriority(self.group.key, value, name, tuple(classes[:-1]))
+        if classes:
+            *lower_classes, (value, name) = classes
+            yield RaiseGroupPriority(self.group.key, value, name, tuple(lower_classes))
 
-    # Replays
+    # The replays that test the edits.
 
     def member(self) -> Pod:
         """Return a pending pod of the group, or an empty pod if the group has none yet."""
@@ -243,36 +273,55 @@ class GroupSolver(Solver[Trial]):
         return next((view.pod for view in waiting if view is not None), Pod())
 
     @cached_property
-    def _without_edits(self) -> Outcome:
+    def _outcome_without_edits(self) -> Outcome:
         return self._outcome_in(self.batch)
 
     def _session_with(self, edits: Edits) -> Batch | None:
-        """Return the session that decides about the group's pods after the edits."""
+        """Return the session that decides about the group's pods after the edits.
+
+        Return None if the session has no such group, or if the pods that it would get are unknown.
+        """
         _, cluster = apply_all(edits, self.member(), self.cluster)
         if isinstance(edit := edits[0], PodEdit):
             waiting = (self.cluster.waiting.get(member.pod) for member in self.group.members)
             changed = [edit.apply_to_pod(view.pod) for view in waiting if view is not None]
             cluster = cluster.with_objects(changed)
-        batch = self._session(cluster)
+        batch = self._run_session(cluster)
         group = batch.groups.get(self.group.key)
         if group is None:
             return None
         if not group.members and group.phase == "Inqueue":
             # The job creates its pods now; they are scheduled in the next session.
-            created = self._with_pods(cluster)
-            return None if created is None else self._session(created)
+            cluster_with_pods = self._with_created_pods(cluster)
+            return None if cluster_with_pods is None else self._run_session(cluster_with_pods)
         return batch
 
     def _outcome_in(self, batch: Batch) -> Outcome:
-        """Return how far the group gets. A pod for which others are evicted counts as placed."""
+        """Return how far the group gets in a session.
+
+        A pod that gets its node only once others are evicted counts as placed.
+        """
         group = batch.groups[self.group.key]
-        waited = self.cluster.waiting
-        known = self.cluster.snapshot.all(Pod)
-        waiting = [m for m in group.members if m.pod in waited or m.pod not in known]
-        evicts = any(one.for_pod == m.pod for one in batch.evictions for m in waiting)
-        placed = [m for m in waiting if m.pod in batch.binds or (evicts and m.has_node)]
-        left = next((member.pod for member in waiting if member not in placed), "")
-        ready = sum(m.pod in known and known[m.pod].ready for m in group.members)
+        existing_pods = self.cluster.snapshot.all(Pod)
+        # The members that need a node are those that are Pending now, or are yet to be created.
+        waiting = [
+            member
+            for member in group.members
+            if member.pod in self.cluster.waiting or member.pod not in existing_pods
+        ]
+        evicts_for_group = any(
+            eviction.for_pod == member.pod for eviction in batch.evictions for member in waiting
+        )
+        placed = [
+            member
+            for member in waiting
+            if member.pod in batch.binds or (evicts_for_group and member.has_node)
+        ]
+        first_unplaced = next((member.pod for member in waiting if member not in placed), "")
+        ready = sum(
+            member.pod in existing_pods and existing_pods[member.pod].ready
+            for member in group.members
+        )
         return Outcome(
             ObjectName("PodGroup", *group.key.split("/", 1)),
             wanted=len(group.members),
@@ -282,16 +331,17 @@ class GroupSolver(Solver[Trial]):
             waiting=len(waiting),
             placed=len(placed),
             ready_after=ready + len(placed),
-            stop=Stop(StopCode.NO_NODE, left) if left else None,
+            stop=Stop(StopCode.NO_NODE, first_unplaced) if first_unplaced else None,
             nodes=tuple(dict.fromkeys(member.node for member in placed)),
         )
 
-    def _session(self, cluster: ClusterView) -> Batch:
+    def _run_session(self, cluster: ClusterView) -> Batch:
         stop_if_out_of_work()
         self.sessions += 1
         return self.scheduler.batch(cluster)
 
-    def _with_pods(self, cluster: ClusterView) -> ClusterView | None:
+    def _with_created_pods(self, cluster: ClusterView) -> ClusterView | None:
+        """Return the cluster with the group admitted and its pods created; None without a job."""
         group = cluster.snapshot.all(PodGroup)[self.group.key]
         job = job_of(group, cluster.snapshot)
         if job is None:
@@ -301,17 +351,25 @@ class GroupSolver(Solver[Trial]):
         return cluster.with_objects([admitted, *pods])
 
 
-def _raises(
-    kind: type[RaiseQueueAmount], queue: Queue, shortages: Iterable[QueueShortage], pods: int
+def _raise_queue_amounts(
+    kind: type[RaiseQueueAmount], queue: Queue, shortages: Iterable[QueueShortage], count: int
 ) -> Edits:
-    """Return an edit for each resource in a field of the queue, with room for `pods` requests.
+    """Return edits that raise a field of the queue, to hold `count` more of the request that fails.
 
-    A resource that is not short keeps its amount. Only a later pod may lack it.
+    There is one edit for each resource in the field. One that is not short keeps its amount, and is
+    included in case a later pod lacks it. Return () if a short resource is not in the field.
     """
-    needed = {s.resource: round_up(s.resource, s.taken + s.asked * pods) for s in shortages}
-    now = {
-        name: scheduler_amount(name, value)
-        for name, value in getattr(queue.spec, kind.field).items()
+    needed = {
+        shortage.resource: round_up(shortage.resource, shortage.taken + shortage.asked * count)
+        for shortage in shortages
     }
-    edits = (kind(queue.name, n, was, max(was, needed.get(n, 0))) for n, was in sorted(now.items()))
-    return tuple(edits) if needed.keys() <= now.keys() else ()
+    current = {
+        resource: scheduler_amount(resource, quantity)
+        for resource, quantity in getattr(queue.spec, kind.field).items()
+    }
+    if not needed.keys() <= current.keys():
+        return ()
+    return tuple(
+        kind(queue.name, resource, before, max(before, needed.get(resource, 0)))
+        for resource, before in sorted(current.items())
+    )
