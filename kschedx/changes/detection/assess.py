@@ -1,4 +1,7 @@
-"""`assess`, the function that simulates a change for the detectors."""
+"""The entry point for assessing a change, such as a rollout, a drain or a script.
+
+`assess` simulates the change. The `ChangeResult` that it returns has the risks and the verdict.
+"""
 
 from kschedx.changes.detection.detectors.table import find_issues
 from kschedx.changes.detection.orders import simulate_orders
@@ -8,10 +11,16 @@ from kschedx.replay.simulate.scenario import Scenario
 
 
 def assess(scenario: Scenario, options: AssessmentOptions | None = None) -> ChangeResult:
-    """Simulate a change in several orders of events, and then the pods that come only later."""
+    """Simulate a change in several orders of events, and return what the simulations show.
+
+    A script may also write "deferred" objects, whose pods come only later, such as a CronJob. Those
+    pods are simulated afterwards.
+    """
     result = simulate_orders(scenario, options or AssessmentOptions(), find_issues)
-    if (script := as_script_run(result.worst)) is None or not script.deferred:
+    script = as_script_run(result.worst)
+    if script is None or not script.deferred:
         return result
+    # Imported here, because most changes do not need this module.
     from kschedx.changes.detection.deferred import with_deferred
 
     return with_deferred(result, script)

@@ -1,4 +1,9 @@
-"""What a change is assumed to do right, and what happens if its new pods never become Ready."""
+"""Lists what an answer assumes about a change, because no simulation can know it.
+
+Nobody can tell beforehand whether a new image or environment variable works. So the answer has a
+row such as "Assumes that image web:2 exists and starts". It also says what happens if the new pods
+never become Ready, which follows from the workload's update strategy.
+"""
 
 from collections.abc import Iterable
 from typing import Final
@@ -23,33 +28,49 @@ from kschedx.replay.apiserver.write import Write
 _ABOVE_POD_FIELDS: Final = frozenset(
     {"spec", "template", "jobTemplate", "containers", "initContainers", "resources"}
 )
+"""The keys that only lead to a field of a pod, and so are not used as the name of a change."""
 
 Versions = tuple[Object | None, Object]
-"""A workload or a pod before and after a change."""
+"""A workload or a pod before and after a change. The first is None if the object is new."""
 
 
 def assumptions_of(
     writes: Iterable[Write], written: Iterable[Versions], before: Snapshot
 ) -> tuple[Assumption, ...]:
-    """Return one for each object. `written` has workloads that may have changed without a write."""
-    fields: dict[ObjectName, dict[str, None]] = {}
+    """Return an assumption for each object with new images, or changed fields that may not work.
+
+    `written` has the workloads that roll out, which they may also do without one of the `writes`.
+    """
+    fields: dict[ObjectName, dict[str, None]] = {}  # each value is an ordered set of field names
     versions = {ObjectName.of(new): (old, new) for old, new in written}
-    for write in (each for each in writes if not each.is_deletion and not each.refusals):
+    for write in writes:
+        if write.is_deletion or write.refusals:
+            continue
         assumed = WriteAccount(write, before).with_treatment(Treatment.ASSUMED)
         if _is_known_change(write, before):
             fields.setdefault(write.name, {}).update(dict.fromkeys(map(_field_name, assumed)))
         if isinstance(write.new, PodOwner | Pod):
-            versions[write.name] = versions.get(write.name, (write.old,))[0], write.new
-    found = (
-        _assumption(name, tuple(fields.get(name, ())), versions.get(name), before)
-        for name in dict.fromkeys((*versions, *fields))
-    )
-    return tuple(each for each in found if each.images or each.fields)
+            # Of an object that is written several times, compare the first and the last version.
+            oldest = versions[write.name][0] if write.name in versions else write.old
+            versions[write.name] = oldest, write.new
+    assumptions = []
+    for name in dict.fromkeys((*versions, *fields)):
+        assumption = _assumption_about(
+            name, tuple(fields.get(name, ())), versions.get(name), before
+        )
+        if assumption.images or assumption.fields:
+            assumptions.append(assumption)
+    return tuple(assumptions)
 
 
 def _is_known_change(write: Write, before: Snapshot) -> bool:
-    """Return False for a manifest of an object that was not read, which may be the same."""
-    if write.before is not None or write.after is None:  # it is compared, or it is an edit
+    """Return whether the fields that a write reports as changed really are.
+
+    If the object's kind was not read, its manifest may be the same as what the cluster has.
+    """
+    was_compared = write.before is not None
+    is_edit = write.after is None  # such as a patch, which names only what it changes
+    if was_compared or is_edit:
         return True
     if write.new is not None:
         return before.read(type(write.new), write.name.namespace)
@@ -57,31 +78,42 @@ def _is_known_change(write: Write, before: Snapshot) -> bool:
 
 
 def _field_name(change: FieldChange) -> str:
-    """Return a name such as "env". The keys below it may tell too much, and are too many."""
+    """Return the short name of a changed field, such as "env" for any environment variable.
+
+    The keys below that level may reveal too much, and would be too many to list.
+    """
     names = [key for key in change.path if not key.startswith("[")]
     return next((key for key in names if key not in (*_ABOVE_POD_FIELDS, "metadata")), names[-1])
 
 
-def _assumption(
+def _assumption_about(
     name: ObjectName, fields: tuple[str, ...], versions: Versions | None, before: Snapshot
 ) -> Assumption:
+    """Return what is assumed about one object. `versions` is None if the object has no pods."""
     if versions is None:
         return Assumption(short_name(name), fields)
     old, new = versions
-    images = tuple(each for each in _images(new) if each not in _images(old))
-    fields = tuple(each for each in fields if each != "image") if old else ()
+    new_images = tuple(image for image in _images_of(new) if image not in _images_of(old))
+    # Images are named apart, and a new workload has no changed fields.
+    fields = tuple(field for field in fields if field != "image") if old else ()
     rolls_out = old is not None and templates_of(old) != templates_of(new)
-    if_not = _if_never_ready(old, new, before) if old and rolls_out else ""
-    return Assumption(name, fields, images, if_not, has_pods=True)
+    if_not = _describe_failed_rollout(old, new, before) if old and rolls_out else ""
+    return Assumption(name, fields, new_images, if_not, has_pods=True)
 
 
-def _images(item: Object | None) -> list[str]:
-    specs = (template.spec for template in templates_of(item)) if item else ()
-    return list(dict.fromkeys(c.image for spec in specs for c in containers_of(spec) if c.image))
+def _images_of(item: Object | None) -> list[str]:
+    if item is None:
+        return []
+    containers = [c for template in templates_of(item) for c in containers_of(template.spec)]
+    return list(dict.fromkeys(container.image for container in containers if container.image))
 
 
-def _if_never_ready(old: Object, new: Object, before: Snapshot) -> str:
-    """Return a sentence on what follows from the strategy; empty for a kind with other rules."""
+def _describe_failed_rollout(old: Object, new: Object, before: Snapshot) -> str:
+    """Return a sentence on what happens to a rollout whose new pods never become Ready.
+
+    The result is empty if no Ready pod would be replaced, or if the kind's strategy is not
+    modelled.
+    """
     is_known = isinstance(new, APPLIED)
     if not (is_known and isinstance(new, Rollable) and isinstance(old, Rollable)):
         return ""
@@ -99,7 +131,7 @@ def _if_never_ready(old: Object, new: Object, before: Snapshot) -> str:
         f"{inflect(kept, 'keeps', 'keep')} serving"
     )
     settings = start_settings_of(new, before)
-    if settings is None:
+    if settings is None:  # it is unknown whether the pods have a readiness probe
         return f"If a new pod never becomes Ready, {serving}"
     if not settings.has_probe:
         return "Without a readiness probe, pods that start and then fail replace all old ones"
@@ -107,8 +139,11 @@ def _if_never_ready(old: Object, new: Object, before: Snapshot) -> str:
 
 
 def pods_kept(item: Rollable, ready: int, wanted: int) -> int:
-    """Return how many old pods stay Ready if no new pod ever does."""
+    """Return how many old pods stay Ready in a rollout whose new pods never become Ready.
+
+    `ready` is the number of Ready pods before the rollout, and `wanted` the desired number.
+    """
     unavailable = wanted if item.recreates else item.max_unavailable_of(wanted)
     if item.one_per_node and item.surge_pods:
-        unavailable = 0
+        unavailable = 0  # a DaemonSet with maxSurge stops an old pod only once the new one is Ready
     return max(0, min(ready, max(wanted - unavailable, item.partition)))

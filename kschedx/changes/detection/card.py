@@ -1,4 +1,10 @@
-"""The rows and the last sentences of the card about an assessed change."""
+"""Builds the rows and the closing sentences of the answer to "is this change safe?".
+
+A "card" is the answer as the terminal shows it: a verdict, labelled rows such as "Harm" or
+"Assumes", and an "outlook", which says in what state the change ends. A row that is a "detail" is
+shown only with --details. Each rollout and the drain of a change has a `Summary` with its own rows,
+of which the card shows the most important one.
+"""
 
 from collections.abc import Iterator
 
@@ -16,33 +22,46 @@ from kschedx.diagnosis.rows.row import Label, Row, fit_rows_to_card
 
 
 def main_summary(result: ChangeResult) -> Summary | None:
-    """Return the summary that the card shows: the only one, or that with the worst risk."""
+    """Return the summary of the rollout or drain that the card is about.
+
+    That is the one with the worst risk, or else the only one, or else that of the drain. Return
+    None if there is no such summary, as for several harmless rollouts.
+    """
     summaries = result.summaries
-    if risks := [risk for part in summaries for risk in result.risks_of(part)]:
-        return summaries[min(risks, key=lambda risk: risk.order).part]
-    return next(iter(summaries.values())) if len(summaries) == 1 else summaries.get(DRAIN)
+    risks = [risk for part in summaries for risk in result.risks_of(part)]
+    if risks:
+        worst = min(risks, key=lambda risk: risk.order)
+        return summaries[worst.part]
+    if len(summaries) == 1:
+        return next(iter(summaries.values()))
+    return summaries.get(DRAIN)
 
 
 def card_rows(result: ChangeResult, *more: Row) -> tuple[Row, ...]:
-    """Return the rows of the card, with those that the command adds."""
+    """Return the rows of the card. `more` are further rows that the calling command adds."""
     main = main_summary(result)
+    summary = main or Summary()
     assessment = result.assessment
     world = result.world
-    of_doubts = [row for doubt in assessment.doubts for row in doubt.rows]
-    rows = [row for row in (main or Summary()).rows if row not in of_doubts]
-    if _is_held_and_cannot_restart(result):  # the verdict has what would stop its new pods
+    # The rows of doubts come further down, with `assessment.rows()`.
+    doubt_rows = [row for doubt in assessment.doubts for row in doubt.rows]
+    rows = [row for row in summary.rows if row not in doubt_rows]
+    if _is_held_and_cannot_restart(result):  # the verdict already says what would stop new pods
         rows = [row.as_detail() if row.label is Label.THEN else row for row in rows]
-    is_said = not assessment.risks or any(risk.effect for risk in assessment.risks)
-    rows += (replace(row, is_detail=is_said) for row in (main or Summary()).dips)
+    # The verdict or the table of Ready pods may show a temporary drop in Ready pods already.
+    are_dips_shown = not assessment.risks or any(risk.effect for risk in assessment.risks)
+    rows += (replace(row, is_detail=are_dips_shown) for row in summary.dips)
     if world.failed_nodes:
-        short = {each.owner for each in result.effects if each.is_short}
-        rows += ailing_rows(map(str, ailing_workloads(world) - short))
-    for other in result.summaries.values():
-        rows += (row for row in other.rows if row.label is Label.UNSURE)
+        losing_pods = {effect.owner for effect in result.effects if effect.is_short}
+        rows += ailing_rows(map(str, ailing_workloads(world) - losing_pods))
+    for any_summary in result.summaries.values():
+        rows += (row for row in any_summary.rows if row.label is Label.UNSURE)
     if main is None and (added := len(world.scaled_up)):
         rows.append(Row(Label.AUTOSCALER, f"adds {format_count(added, 'node')} for the new pods"))
-    rows += (*assessment.rows(), *(Row(Label.NOTE, note) for note in _notes(result)), *more)
-    if assessment.risks or assessment.assumptions:  # these matter more than the margin
+    rows += assessment.rows()
+    rows += (Row(Label.NOTE, note) for note in _notes(result))
+    rows += more
+    if assessment.risks or assessment.assumptions:  # these matter more than the spare capacity
         rows = [row.as_detail() if row.label is Label.ROOM else row for row in rows]
     if result.depends_on_times:
         rows.append(OTHER_TIMES)
@@ -52,7 +71,10 @@ def card_rows(result: ChangeResult, *more: Row) -> tuple[Row, ...]:
 
 
 def _is_held_and_cannot_restart(result: ChangeResult) -> bool:
-    """Return whether the verdict is on the next pod of a workload whose rollout is held."""
+    """Return whether the worst risk is that the pods of a held rollout could not be replaced.
+
+    A rollout is held if it stops on purpose, for example because it is paused.
+    """
     risks = result.assessment.risks
     if not risks or risks[0].code is not RiskCode.NO_RESTART:
         return False
@@ -60,20 +82,26 @@ def _is_held_and_cannot_restart(result: ChangeResult) -> bool:
 
 
 def answer_rows(result: ChangeResult, *more: Row) -> tuple[Row, ...]:
-    """Return the rows of a command that simulates one change, and so has --stop-seconds."""
+    """Return `card_rows`, and rows on the long grace periods that the simulation assumes.
+
+    Those rows point to the option --stop-seconds, so this is only for commands that have it.
+    """
     return card_rows(result, *grace_rows(result), *more)
 
 
 def _notes(result: ChangeResult) -> Iterator[str]:
-    yield from dict.fromkeys(note for each in result.commands for note in each.end.request.notes)
+    """Yield the texts of the card's Note rows."""
+    commands = result.commands
+    yield from dict.fromkeys(note for command in commands for note in command.end.request.notes)
+    # All commands of a script share one `run`.
+    deletes = bool(commands and commands[0].run.deletes)
     if result.writes or result.before.dry_runs is not None:
         from kschedx.changes.detection.dry_runs import dry_run_notes, unasked_policies
 
-        deletes = any(each.run.deletes for each in result.commands[:1])
         yield from dry_run_notes(result.writes, result.before, deletes=deletes)
         if result.assessment.verdict is Verdict.OK:
             yield from unasked_policies(result.writes, result.before)
-    if any(each.run.deletes for each in result.commands[:1]):
+    if deletes:
         from kschedx.changes.detection.leftovers import leftover_notes
 
         yield from namespace_notes(result)
@@ -82,11 +110,11 @@ def _notes(result: ChangeResult) -> Iterator[str]:
 
 
 def outlook_of(result: ChangeResult) -> str:
-    """Return sentences on the state in which the change ends."""
+    """Return the card's closing sentences, on the state in which the change ends; may be empty."""
     risks = result.assessment.risks
-    if any(risk.code is RiskCode.UNDONE for risk in risks[:1]):
-        return ""  # that state does not last
-    # A Harm row has said after how many pods such a rollout is held.
+    if risks and risks[0].code is RiskCode.UNDONE:
+        return ""  # a controller takes the change back, so the simulated state does not last
+    # For a held rollout, a Harm row already says after how many pods it stops.
     main = None if _is_held_and_cannot_restart(result) else main_summary(result)
     sentences = [(main or Summary()).outlook, result.flow]
     if not any(risk.effect for risk in risks) and (dip := dip_clause(result.effects)):

@@ -1,7 +1,9 @@
-"""The objects of a script that get their pods only when another controller acts on them.
+"""Checks the objects of a script that get their pods only later, from another controller.
 
-These are the next Job of a CronJob, the resources of operators, and what waits in a queue of Kueue
-or Volcano. Their pods are placed all at once, in the cluster as the script leaves it.
+These "deferred" objects are CronJobs, the custom resources of operators, and whatever waits in a
+queue of Kueue or Volcano. For example, `kubectl set resources cronjob/backup` starts no pod, but
+the user wants to know whether the next Job will fit. So the objects are written once more, like
+manifests, to the cluster as the script leaves it, and their pods are placed all at once.
 """
 
 from collections.abc import Collection
@@ -28,34 +30,40 @@ from kschedx.replay.apiserver.write import Write
 
 
 def with_deferred(result: ChangeResult, script: SimulatedScript) -> ChangeResult:
-    """Return the result of a script with the risks, doubts and limits of those objects."""
+    """Return the result of a script, with the risks, doubts and notes of its deferred objects."""
     plane = result.plane
-    queues = {w.name: w for w in result.writes if w.new and BY_TYPE[type(w.new)] in KUEUE}
-    writes = {**queues, **script.deferred}
-    cluster = _without(writes.values(), script.result.snapshot)
-    if all(isinstance(w.item, PodOwner) and w.item.runs_on_schedule for w in writes.values()):
-        # A Job that the script starts by hand ends before the next scheduled one.
-        first = script.scenario.snapshot.all(Job)
-        started = [job for key, job in cluster.all(Job).items() if job is not first.get(key)]
-        # So does a run that is under way.
+    kueue_writes = {
+        write.name: write
+        for write in result.writes
+        if write.new and BY_TYPE[type(write.new)] in KUEUE
+    }
+    writes = {**kueue_writes, **script.deferred}
+    cluster = _undo_writes(writes.values(), script.result.snapshot)
+    items = (write.item for write in writes.values())
+    if all(isinstance(item, PodOwner) and item.runs_on_schedule for item in items):
+        # Only CronJobs are left to check. A Job that the script starts by hand is taken to end
+        # before the next scheduled one, and so is a Job of these CronJobs that is running now.
+        old_jobs = script.scenario.snapshot.all(Job)
+        started = [job for key, job in cluster.all(Job).items() if job is not old_jobs.get(key)]
         cron_jobs = (write.item for write in writes.values() if isinstance(write.item, PodOwner))
-        runs = [job for item in cron_jobs for job in jobs_of(item, cluster) if not job.has_ended]
-        cluster = without_pods_of([*started, *runs], cluster)
+        running = [job for item in cron_jobs for job in jobs_of(item, cluster) if not job.has_ended]
+        cluster = without_pods_of([*started, *running], cluster)
     plan = plan_writes(writes, cluster, plane.server)
     options = replace(result.options, before=result.before)
     analysis = NewPodAnalysis(ManifestApply.of(plan, plane).simulate(), options)
     issues = with_workloads(analysis).issues
-    failing = {origin_of(each).object for each in issues if each.topic.stops_pods}
+    failing = {origin_of(issue).object for issue in issues if issue.topic.stops_pods}
     notes = plan.limits(failing)
-    refused = result.next_runs.refused_anyway if result.next_runs else ()
-    if waiting := list(dict.fromkeys((*analysis.without_room_anyway, *refused))):
-        names = join_few_names(list(map(str, waiting)))
+    refused_anyway = result.next_runs.refused_anyway if result.next_runs else ()
+    without_room = list(dict.fromkeys((*analysis.without_room_anyway, *refused_anyway)))
+    if without_room:
+        names = join_few_names(list(map(str, without_room)))
         notes = (f"a run of {names} has no room now, with or without this change", *notes)
-    return replace(result, of_parts=issues, notes=notes, without_room_anyway=waiting)
+    return replace(result, of_parts=issues, notes=notes, without_room_anyway=without_room)
 
 
-def _without(writes: Collection[Write], cluster: Snapshot) -> Snapshot:
-    """Return the cluster with the objects as they were before the script."""
+def _undo_writes(writes: Collection[Write], cluster: Snapshot) -> Snapshot:
+    """Return the cluster with the written objects as they were before the script."""
     created = [write.item for write in writes if write.old is None]
     cluster = delete_objects(without_pods_of(created, cluster), created)
     return cluster.with_objects(filter(None, (write.old for write in writes)))

@@ -1,8 +1,13 @@
-"""The notes on the real server's dry runs, or on the policies that none has asked."""
+"""Writes the notes of an answer on admission policies and webhooks, which may refuse a change.
+
+With --dry-run=server, kschedx tries the writes on the real API server. The notes then repeat the
+server's warnings, and say what the dry runs did not test. Without that option, one note says which
+policies or webhooks would see the change.
+"""
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from itertools import islice
-from typing import Final
+from itertools import islice, product
+from typing import Final, NamedTuple
 
 from kschedx.base.words import inflect, join_few_names, kind_spellings
 from kschedx.changes.deploy.accounting import short_name
@@ -16,84 +21,122 @@ from kschedx.replay.apiserver.documents import metadata_of
 from kschedx.replay.apiserver.named import Named
 from kschedx.replay.apiserver.write import Write
 
+_Validator = ValidatingAdmissionPolicy | ValidatingWebhookConfiguration
+
 _MAX_WARNINGS: Final = 3
+"""Maximum number of notes on warnings, and also of notes on refused pods."""
+
+
+class _Request(NamedTuple):
+    """A request to the API server, as far as policies and webhooks select by it."""
+
+    operation: str
+    group: str
+    resources: Collection[str]
+    """The possible spellings of the resource's name."""
+    namespace: str
+    labels: Mapping[str, str]
 
 
 def dry_run_notes(writes: Sequence[Write], cluster: Snapshot, *, deletes: bool) -> Iterator[str]:
-    """Yield the server's warnings and refusals of pods, and a note on what it was not asked."""
+    """Yield the real server's warnings and refusals of pods, and a note on what was not tested.
+
+    `deletes` says whether the change deletes anything, which no dry run tests.
+    """
     if cluster.dry_runs is None:
         return
-    warned = (
+    warnings = (
         (write.name, text)
         for write in writes
         for text in write.dry_run.warnings
         if not _repeats_refusal(text, write)
     )
-    for name, text in islice(warned, _MAX_WARNINGS):
+    for name, text in islice(warnings, _MAX_WARNINGS):
         yield f'for {short_name(name)}, the API server warns "{text}"'
-    confirmed = {write.name: write.dry_run.confirmation for write in writes}
-    for parts, tried in cluster.next_pods.items():
-        if tried.pod_codes:
-            confirmed[ObjectName(*parts)] = tried.pod_refusal
-    for name in islice(filter(confirmed.get, confirmed), _MAX_WARNINGS):
-        yield f"for {short_name(name)}, {confirmed[name]}"
-    unasked = (
-        str(short_name(write.name))
-        for write in writes
-        if not (write.dry_run.is_accepted or write.dry_run.doubt or confirmed[write.name])
-        if not (write.is_unchanged or write.refusals or write.is_deletion)
-    )
-    pods = (f"the pods of {short_name(w.name)}" for w in writes if w.dry_run.is_pod_untested)
-    if names := [*dict.fromkeys((*unasked, *pods)), *(["deletions"] if deletes else [])]:
-        yield f"no dry run has tested {join_few_names(names)}, so a policy may still refuse that"
+
+    # For each object, a clause on why the server refuses its pods; empty if it does not.
+    pod_refusals = {write.name: write.dry_run.confirmation for write in writes}
+    for name_parts, dry_run in cluster.next_pods.items():
+        if dry_run.pod_codes:
+            pod_refusals[ObjectName(*name_parts)] = dry_run.pod_refusal
+    refused = (name for name, clause in pod_refusals.items() if clause)
+    for name in islice(refused, _MAX_WARNINGS):
+        yield f"for {short_name(name)}, {pod_refusals[name]}"
+
+    if untested := _name_untested(writes, pod_refusals, deletes=deletes):
+        yield f"no dry run has tested {join_few_names(untested)}, so a policy may still refuse that"
+
+
+def _name_untested(
+    writes: Sequence[Write], pod_refusals: Mapping[ObjectName, str], *, deletes: bool
+) -> list[str]:
+    """Return the objects, pods and deletions that no dry run has tested, in words for the user."""
+    names = []
+    for write in writes:
+        if write.dry_run.is_accepted or write.dry_run.doubt or pod_refusals[write.name]:
+            continue
+        if not (write.is_unchanged or write.refusals or write.is_deletion):
+            names.append(str(short_name(write.name)))
+    for write in writes:
+        if write.dry_run.is_pod_untested:
+            names.append(f"the pods of {short_name(write.name)}")
+    untested = list(dict.fromkeys(names))
+    if deletes:
+        untested.append("deletions")
+    return untested
 
 
 def _repeats_refusal(warning: str, write: Write) -> bool:
-    return all("PodSecurity" in each for each in (warning, write.dry_run.confirmation))
+    """Return whether a warning of Pod Security says the same as the refusal of the write's pod."""
+    return "PodSecurity" in warning and "PodSecurity" in write.dry_run.confirmation
 
 
 def unasked_policies(writes: Iterable[Write], cluster: Snapshot) -> Iterator[str]:
-    """Yield one note on the policies and webhooks that would see a write, or its new pods."""
-    judges: list[ValidatingAdmissionPolicy | ValidatingWebhookConfiguration] = [
+    """Yield a note on the validating policies and webhooks that would see a write or its new pods.
+
+    Yield nothing if there are none, or if a dry run has asked them.
+    """
+    validators: list[_Validator] = [
         *cluster.all(ValidatingAdmissionPolicy).values(),
         *cluster.all(ValidatingWebhookConfiguration).values(),
     ]
-    if cluster.dry_runs is not None or not judges:
+    if cluster.dry_runs is not None or not validators:
         return
-    requests = [each for write in writes for each in _requests(write)]
-    names = sorted(
-        judge.name
-        for judge in judges
-        if any(
-            rule.sees(*request) and hook.selects(namespace_named(namespace, cluster), labels)
-            for hook in judge.webhooks
-            for rule in hook.rules
-            for request, namespace, labels in requests
-        )
-    )
+    requests = [request for write in writes for request in _requests_of(write)]
+    names = sorted(item.name for item in validators if _sees_any(item, requests, cluster))
     if names:
-        who = inflect(len(names), f"policy {names[0]}", f"{len(names)} policies or webhooks")
-        yield f"{who} may refuse this: --dry-run=server on the live cluster would tell"
+        subject = inflect(len(names), f"policy {names[0]}", f"{len(names)} policies or webhooks")
+        yield f"{subject} may refuse this: --dry-run=server on the live cluster would tell"
 
 
-def _requests(
-    write: Write,
-) -> Iterator[tuple[tuple[str, str, Collection[str]], str, Mapping[str, str]]]:
+def _sees_any(validator: _Validator, requests: Sequence[_Request], cluster: Snapshot) -> bool:
+    """Return whether the rules and selectors of a policy or webhook match one of the requests."""
+    for hook in validator.webhooks:
+        for rule, request in product(hook.rules, requests):
+            if not rule.sees(request.operation, request.group, request.resources):
+                continue
+            if hook.selects(namespace_named(request.namespace, cluster), request.labels):
+                return True
+    return False
+
+
+def _requests_of(write: Write) -> Iterator[_Request]:
+    """Yield the request that a write sends, and the creation of the new pods that follow it."""
     if write.is_unchanged or write.is_deletion:
         return
     named = write.named or Named.of(write.item)
     name = write.name
     labels = metadata_of(write.after or {}).metadata.labels
-    resource = named.group, kind_spellings(name.kind.partition(".")[0])
-    operations = (
-        ["UPDATE"]
-        if write.old or write.before
-        else ["CREATE"]
-        if write.new
-        else ["CREATE", "UPDATE"]
-    )
-    yield from (((each, *resource), name.namespace, labels) for each in operations)
+    resources = kind_spellings(name.kind.partition(".")[0])
+    if write.old or write.before:
+        operations = ["UPDATE"]
+    elif write.new:
+        operations = ["CREATE"]
+    else:  # snapshots do not hold this kind, so the object may or may not exist
+        operations = ["CREATE", "UPDATE"]
+    for operation in operations:
+        yield _Request(operation, named.group, resources, name.namespace, labels)
     old = write.old
     new = write.new
     if isinstance(new, PodOwner) and (old is None or templates_of(old) != templates_of(new)):
-        yield ("CREATE", "", ["pods"]), name.namespace, new.template.metadata.labels
+        yield _Request("CREATE", "", ["pods"], name.namespace, new.template.metadata.labels)

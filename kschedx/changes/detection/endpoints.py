@@ -1,7 +1,9 @@
-"""The pods behind a Service after a change, with only the differences that the change makes.
+"""Works out which pods and ports a Service can lead to after a change.
 
-A simulated pod has a made-up hash, and lacks what an operator or a webhook adds later. So it keeps
-each label and port of its predecessor that no template takes away.
+It helps to answer "does my Service still reach its pods?", for example after a label of a pod
+template or a named port is changed. A simulated pod has a made-up revision hash, and lacks what an
+operator or a webhook adds later. That must not look like a lost endpoint, so such a pod keeps each
+label and port of its predecessor that no template takes away.
 
 Upstream: endpointslice/utils.go getEndpointPorts, FindPort (v1.35.4). A port with a number may work
 although no container declares it.
@@ -34,6 +36,7 @@ from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.replay.simulate.live_pod import LivePod
 
 _FIRST_MINOR_WITH_SIDECAR_PORTS: Final = 33
+"""Since Kubernetes 1.33, a targetPort can also name a port of a sidecar container."""
 
 
 class Backend(NamedTuple):
@@ -57,28 +60,34 @@ class Endpoints(Record, dict=True):
 
     def after_rollouts(self, namespace: str) -> list[Backend]:
         """Return the pods of a namespace as they would be if every rollout completed."""
-        return [self._successor(name, live.pod) for name, live in self._pods(namespace)]
+        return [self._successor(name, live.pod) for name, live in self._active_pods(namespace)]
 
     def in_the_end(self, namespace: str) -> list[Backend]:
-        """Return the pods of a namespace, without the new ones of a rollout that keeps old ones."""
-        pods = self._pods(namespace)
-        serving = {name for name, live in pods if live.ready and name in self.change.lacking_pods}
+        """Return the pods of a namespace at the end of the change, where rollouts may be stuck.
+
+        If a workload does not get all its pods but has Ready ones, only those count.
+        """
+        pods = self._active_pods(namespace)
+        partly_ready = {
+            name for name, live in pods if live.ready and name in self.change.lacking_pods
+        }
         return [
             Backend(name, live.pod) if name in self.stuck else self._successor(name, live.pod)
             for name, live in pods
-            if live.ready or name not in serving
+            if live.ready or name not in partly_ready
         ]
 
     @cached_property
     def stuck(self) -> frozenset[ObjectName]:
         """The workloads whose rollouts get stuck before their last old pod stops."""
-        risks = [each for each in self.change.of_parts if isinstance(each, Risk)]
-        stuck = {each.workload for each in risks if each.code is RiskCode.STUCK and each.is_certain}
+        risks = [issue for issue in self.change.of_parts if isinstance(issue, Risk)]
+        stuck = {risk.workload for risk in risks if risk.code is RiskCode.STUCK and risk.is_certain}
         stuck.update(origin.object for _, origin in self.change.obstacles)
-        down = {each.workload for each in risks if each.effect and each.effect.goes_down}
+        down = {risk.workload for risk in risks if risk.effect and risk.effect.goes_down}
         return frozenset(filter(None, stuck - down))
 
-    def _pods(self, namespace: str) -> list[tuple[ObjectName, LivePod]]:
+    def _active_pods(self, namespace: str) -> list[tuple[ObjectName, LivePod]]:
+        """Return the active pods of a namespace after the simulation, each with its workload."""
         pods = self.change.placed.world.store.pods.in_namespace(namespace)
         return [(self.workload_of(live.pod), live) for live in pods if live.active]
 
@@ -88,42 +97,50 @@ class Endpoints(Record, dict=True):
 
     @cached_property
     def _targets(self) -> Mapping[ObjectName, Target]:
-        return {each.shown: each for each in self.change.targets if not each.refused}
+        """The workloads that the change writes, unless the API server refuses them."""
+        return {target.shown: target for target in self.change.targets if not target.refused}
 
     def _successor(self, name: ObjectName, pod: Pod) -> Backend:
-        """Return the pod, or the one that replaces it in a rollout that is not simulated."""
+        """Return the pod that replaces `pod` in a rollout which the simulation has left out.
+
+        If the workload `name` has no such rollout, return `pod` itself.
+        """
         target = self._targets.get(name)
         if target is None or name not in self.change.rollouts_to_come:
             return Backend(name, pod)
         old = template_of(target.before or target.item)
         new = target.template
-        gone = {*old.metadata.labels, self.revision_label(name)}
-        labels = {k: v for k, v in pod.labels.items() if k not in gone} | new.metadata.labels
+        replaced_keys = {*old.metadata.labels, self.revision_label(name)}
+        kept_labels = {key: value for key, value in pod.labels.items() if key not in replaced_keys}
+        labels = kept_labels | new.metadata.labels
         return Backend(name, Pod(metadata=replace(pod.metadata, labels=labels), spec=new.spec))
 
-    def _now(self, name: ObjectName) -> Workload | None:
+    def _workload_after(self, name: ObjectName) -> Workload | None:
         if name in self._targets:
             return self._targets[name].workload
         return self.change.placed.world.store.workloads.get(Owner(*name.parts))
 
-    def _earlier(self, name: ObjectName) -> Workload | None:
+    def _workload_before(self, name: ObjectName) -> Workload | None:
         return stored_workload(Owner(*name.parts), self.change.before)
 
     def revision_label(self, name: ObjectName) -> str:
-        """Return the key of the label that has the hash of a workload's template; else ""."""
-        item = as_rollable(self._now(name))
+        """Return the key of a workload's revision label, such as "pod-template-hash"; else ""."""
+        item = as_rollable(self._workload_after(name))
         return item.revision_label if item else ""
 
     def shrinks(self, name: ObjectName) -> bool:
         """Return whether a workload gets fewer pods, or other ordinals."""
-        old = self._earlier(name)
-        new = self._now(name)
+        old = self._workload_before(name)
+        new = self._workload_after(name)
         if old is None or new is None:
             return False
         return new.replicas < old.replicas or new.first_ordinal != old.first_ordinal
 
     def is_released(self, pod: Pod) -> bool:
-        """Return whether a pod gets labels with which its controller gives it up for a new one."""
+        """Return whether the change relabels a pod so that its controller no longer selects it.
+
+        The controller then lets go of the pod, and creates a new one.
+        """
         store = self.change.placed.world.store
         live = store.pods.get(pod.key)
         if live is None or live.owner is None or live.pod.labels == pod.labels:
@@ -132,12 +149,16 @@ class Endpoints(Record, dict=True):
         return owner is not None and not may_match(owner.selector, live.pod.labels)
 
     def with_kept_labels(self, pods: list[Backend], old: Service, new: Service) -> list[Backend]:
-        """Give the pods the labels of those that the Service selected, or would have selected."""
-        before = pods_in_namespace(self.change.before, new.namespace)
+        """Return simulated pods with the labels that they would inherit in a real cluster.
+
+        The labels come from a real pod of the same workload that the Service's `old` or `new`
+        version selects.
+        """
+        real_pods = pods_in_namespace(self.change.before, new.namespace)
         examples = {
             self.workload_of(pod): pod
             for service in (old, new)
-            for pod in before
+            for pod in real_pods
             if selects(service, pod) and not pod.terminal
         }
         kept = {name: self._kept_labels(name, pod, old) for name, pod in examples.items()}
@@ -148,49 +169,59 @@ class Endpoints(Record, dict=True):
 
     def _kept_labels(self, name: ObjectName, pod: Pod, service: Service) -> dict[str, str]:
         """Return the labels of a real pod that nothing in the change takes from its successor."""
-        old = self._earlier(name)
-        new = self._now(name)
+        old = self._workload_before(name)
+        new = self._workload_after(name)
         if pod.metadata.controller is None and new is None:
             return {}
         changed = set[str]()
+        # If the pod itself is still there, the change may have relabelled it.
         for live in self.change.placed.world.store.pods.with_keys([pod.key]):
             if live.pod.metadata.creation_timestamp == pod.metadata.creation_timestamp:
-                changed |= _differing(pod.labels, live.pod.labels)
+                changed |= _differing_keys(pod.labels, live.pod.labels)
         if old and new:
             labels = new.template.metadata.labels
-            changed |= _differing(old.template.metadata.labels, labels)
-            if not new.named_pods:  # their template is that of any one of them
+            changed |= _differing_keys(old.template.metadata.labels, labels)
+            # The template decides its own labels. But an operator's pods each have their own
+            # template, and `new.template` is only that of one of them.
+            if not new.named_pods:
                 changed |= labels.keys()
             if self.leaves_revision(name, service):
                 changed.add(self.revision_label(name))
         return {key: value for key, value in pod.labels.items() if key not in changed}
 
     def pinned_by(self, service: Service, pods: list[Backend]) -> ObjectName | None:
-        """Return a workload that a Service selects if the hash fits, preferably one that rolls."""
-        selector = service.spec.selector
-        names = {
-            name
-            for name, pod in pods
-            if {key for key, _ in selector.items() - pod.labels.items()}
-            == {self.revision_label(name)}
-        }
-        return max(sorted(names), key=lambda e: self.leaves_revision(e, service), default=None)
+        """Return a workload whose pods match a Service's selector except for the revision hash.
+
+        A workload whose hash changes is preferred. Return None if there is no such workload.
+        """
+        names = set()
+        for name, pod in pods:
+            mismatched_keys = {key for key, _ in service.spec.selector.items() - pod.labels.items()}
+            if mismatched_keys == {self.revision_label(name)}:
+                names.add(name)
+        return max(
+            sorted(names), key=lambda name: self.leaves_revision(name, service), default=None
+        )
 
     def leaves_revision(self, name: ObjectName, service: Service) -> bool:
-        """Return whether the pods get another hash, and no controller moves the Service along."""
-        old = self._earlier(name)
-        new = self._now(name)
+        """Return whether a workload's pods get a new revision hash that `service` does not follow.
+
+        Argo Rollouts, for example, switches the selectors of its Services to each new revision.
+        """
+        old = self._workload_before(name)
+        new = self._workload_after(name)
         if old is None or new is None:
             return False
-        item = as_rollable(old)
-        if item is None or (old.templates == new.templates and not item.is_rolling_out):
+        rollable = as_rollable(old)
+        if rollable is None or (old.templates == new.templates and not rollable.is_rolling_out):
             return False
-        if not item.service_annotation:
+        if not rollable.service_annotation:
             return True
-        # A snapshot does not have the annotation. Hardly anyone else would select this hash.
-        whole = self.change.before.original(service)
-        marks = value_at(whole, "metadata.annotations") or {}
-        return whole is not None and item.service_annotation not in marks
+        # The controller marks its Services with an annotation. A snapshot file lacks that, and the
+        # Service is then taken to be the controller's, as hardly any other would select this hash.
+        document = self.change.before.original(service)
+        annotations = value_at(document, "metadata.annotations") or {}
+        return document is not None and rollable.service_annotation not in annotations
 
     def named_ports(self, spec: PodSpec) -> dict[str, int]:
         """Return the numbers of the ports that a targetPort can name, by their `port_key`."""
@@ -200,7 +231,11 @@ class Endpoints(Record, dict=True):
         """Return all ports that have each `port_key`. A targetPort leads to the first of them."""
         containers = list(spec.containers)
         if self.change.plane.server.minor >= _FIRST_MINOR_WITH_SIDECAR_PORTS:
-            containers += (each for each in spec.init_containers if each.restartable)
+            containers += (
+                init_container
+                for init_container in spec.init_containers
+                if init_container.restartable
+            )
         ports: dict[str, list[DeclaredPort]] = {}
         for container in containers:
             for port in container.ports:
@@ -210,7 +245,7 @@ class Endpoints(Record, dict=True):
         return ports
 
     def unresolved(self, service: Service, specs: Iterable[PodSpec]) -> list[ServicePort]:
-        """Return the ports whose targetPort has a name that none of these pods has."""
+        """Return the Service's ports whose targetPort is a name that none of the `specs` has."""
         names = {name for spec in specs for name in self.named_ports(spec)}
         named = (port for port in service.spec.ports if isinstance(port.target_port, str))
         return [
@@ -220,13 +255,13 @@ class Endpoints(Record, dict=True):
         ]
 
     def injected_ports(self, pod: Pod) -> Set[str]:
-        """Return the keys of a real pod's ports that are in containers which its template lacks."""
-        item = next(iter(controller_chain(pod, self.change.before)), None)
-        if item is None:
+        """Return the `port_key`s of a real pod's injected containers, which its template lacks."""
+        controller = next(iter(controller_chain(pod, self.change.before)), None)
+        if controller is None:
             return frozenset()
-        own = {container.name for container in containers_of(item.template.spec)}
-        added = tuple(each for each in containers_of(pod.spec) if each.name not in own)
-        return self.named_ports(PodSpec(containers=added)).keys()
+        in_template = {container.name for container in containers_of(controller.template.spec)}
+        injected = tuple(c for c in containers_of(pod.spec) if c.name not in in_template)
+        return self.named_ports(PodSpec(containers=injected)).keys()
 
 
 def port_key(name: object, protocol: str) -> str:
@@ -234,8 +269,8 @@ def port_key(name: object, protocol: str) -> str:
     return str(name) if protocol in ("", "TCP") else f"{name}/{protocol}"
 
 
-def _differing(one: Mapping[str, str], other: Mapping[str, str]) -> set[str]:
-    return {key for key, _ in one.items() ^ other.items()}
+def _differing_keys(labels: Mapping[str, str], other_labels: Mapping[str, str]) -> set[str]:
+    return {key for key, _ in labels.items() ^ other_labels.items()}
 
 
 def _with_labels(pod: Pod, labels: Mapping[str, str]) -> Pod:

@@ -1,4 +1,12 @@
-"""The kinds of `RiskFacts`: what the detectors know about the cause of a risk."""
+"""Typed facts about the cause of a risk, from which a fix can be worked out.
+
+A risk is harm that a change would do, and its message is only text. So the code that finds the risk
+attaches one of these `RiskFacts`. For example, `BudgetNeverAllows` holds the PodDisruptionBudget
+that blocks every drain. The code in `advice/` chooses a fix by the class of the facts.
+
+In several classes, `applied` is the simulated deployment of the manifests, and `target` is the
+workload in it that has the risk.
+"""
 
 from __future__ import annotations
 
@@ -23,19 +31,27 @@ if TYPE_CHECKING:
     from kschedx.diagnosis.explain.kueue.evidence import AdmissionEvidence
 
 Sharers = Literal["surge", "replicas", "workloads"]
+"""Who shares a claim: the old and the new pod of a rollout, replicas, or two workloads."""
 NamespaceDeletion = Literal["dropped", "uninstalled", "pruned"]
+"""Why a namespace is deleted although no command names it.
+
+"dropped": the manifests or the Helm release no longer have it. "uninstalled": Helm removes it with
+its release. "pruned": `kubectl apply --prune` selects it.
+"""
 
 
 class HarmByApply(RiskFacts):
-    """The risks that the new pods and objects of an apply cause, the worst first."""
+    """Applying the manifests harms workloads, for example by preempting their pods."""
 
     applied: SimulatedApply
     risks: Sequence[Risk]
+    """The risks of the harmed workloads, the worst first."""
     changed: Sequence[Owner]
+    """The workloads whose change causes the harm."""
 
 
 class WrongNodeName(RiskFacts):
-    """A new pod that cannot start on the node that it names."""
+    """A new pod cannot start on the node that its `nodeName` names."""
 
     applied: SimulatedApply
     target: Target
@@ -70,7 +86,7 @@ class UnservedKind(RiskFacts):
 
 
 class UnknownRelease(RiskFacts):
-    """Only some releases serve a manifest, and that of the cluster is not known."""
+    """Only some Kubernetes versions serve a manifest's API, and the cluster's is unknown."""
 
 
 class ApplyConflict(RiskFacts):
@@ -80,19 +96,20 @@ class ApplyConflict(RiskFacts):
 
 
 class HookBeforeClaim(RiskFacts):
-    """A hook that starts before its claim is created."""
+    """A hook of Helm or Argo CD starts before a claim that it uses is created."""
 
     event: str
+    """When the hook runs, such as "pre-install"."""
 
 
 class ClaimBeforePods(RiskFacts):
-    """A claim that waits for a pod of a later sync wave."""
+    """A claim stays Pending until its first pod exists, which Argo CD creates in a later wave."""
 
     wave_of_pods: int
 
 
 class NeedsLaterWave(RiskFacts):
-    """Pods that need an object of a later sync wave."""
+    """Pods need an object that Argo CD creates only in a later sync wave."""
 
     needed: ObjectName
     wave_of_pods: int
@@ -105,10 +122,11 @@ class ClaimUsedTwice(RiskFacts):
 
 
 class BudgetNeverAllows(RiskFacts):
-    """A disruption budget that allows no eviction with so many pods."""
+    """A disruption budget allows no eviction, even if all its pods are Ready."""
 
     budget: PodDisruptionBudget
     pods: int
+    """The number of pods that the budget covers."""
 
 
 class BudgetOverJobs(RiskFacts):
@@ -118,23 +136,23 @@ class BudgetOverJobs(RiskFacts):
 
 
 class UndrainableNode(RiskFacts):
-    """A node whose drain with these flags gets stuck."""
+    """`kubectl drain` with these flags gets stuck on a node."""
 
     node: str
     flags: Sequence[str]
 
 
 class PrunedClaim(RiskFacts):
-    """A claim that the manifests no longer have."""
+    """A claim that `tool` deletes, because the manifests no longer have it."""
 
     tool: DeployTool
 
 
 class ForcedClaim(RiskFacts):
-    """A claim that a force option recreates."""
+    """A claim that the deploy tool deletes and creates again, because of a force option."""
 
     live_options: Sequence[str]
-    """Those that the claim in the cluster has."""
+    """The force options that are set on the claim in the cluster."""
 
 
 class ClaimsNotRetained(RiskFacts):
@@ -147,17 +165,18 @@ class ClaimsNotRetained(RiskFacts):
 
 
 class LostNamespaces(RiskFacts):
-    """The namespaces that go although no command names them."""
+    """Namespaces that are deleted although no command names them."""
 
     names: Sequence[ObjectName]
     how: NamespaceDeletion
 
 
 class SelectsOldRevision(RiskFacts):
-    """A Service that only the label of a revision keeps from the new pods."""
+    """A Service would select the new pods, but for the hash of an old revision in its selector."""
 
     service: ObjectName
     key: str
+    """The label with the hash, such as "pod-template-hash"."""
 
 
 class KnownCorrection(RiskFacts):
@@ -169,9 +188,10 @@ class KnownCorrection(RiskFacts):
 
 
 class ServiceLeftBehind(KnownCorrection):
-    """A field of a Service, and the value that its pods now have in that place."""
+    """A Service still has the old label value or port name of its pods. `value` is the new one."""
 
     pointer: str
+    """The Service's field as a JSON pointer for `kubectl patch`, such as "/spec/selector/app"."""
 
 
 class MissingKey(RiskFacts):
@@ -179,6 +199,7 @@ class MissingKey(RiskFacts):
 
     workload: ObjectName
     keys: KeyMismatch | None = None
+    """If a key is missing from an object whose keys were read, the comparison of the keys."""
 
 
 class MistypedValue(RiskFacts):

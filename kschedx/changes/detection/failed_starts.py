@@ -1,4 +1,9 @@
-"""The words for a workload whose pod template cannot start, or may not."""
+"""Describes workloads whose new pods would get a node, but cannot start or may be unable to.
+
+The reason is a `StartObstacle`, such as a missing Secret or an invalid image name. An obstacle that
+is certain becomes a risk of the change, and any other becomes a doubt. Both have a `RiskOrigin`,
+which names the workload, describes the problem, and points to the fields at fault.
+"""
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final
@@ -15,44 +20,57 @@ from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.start_obstacles import StartObstacle
 from kschedx.replay.simulate.effect import BARE_POD
 
-_READ_KEYS: Final = Row(Label.NOTE, "on a live cluster, --read-keys would show whether it exists")
+_READ_KEYS_NOTE: Final = Row(
+    Label.NOTE, "on a live cluster, --read-keys would show whether it exists"
+)
 
 
 def new_start_obstacles(
     targets: Iterable[Target],
-    found: Mapping[ObjectName, Sequence[StartObstacle]],
+    obstacles_by_target: Mapping[ObjectName, Sequence[StartObstacle]],
     *,
     as_it_stands: bool,
 ) -> Iterator[tuple[ObjectName, StartObstacle]]:
-    """Yield the certain obstacles of each written template, or else its first possible one."""
-    for target in (each for each in targets if each.shown in found):
-        own = found[target.shown]
-        is_old = target.before and templates_of(target.before) == templates_of(target.item)
-        if as_it_stands or target.change != SAME or not is_old:
-            yield from ((target.shown, e) for e in [o for o in own if o.is_certain] or own[:1])
+    """Yield the certain obstacles of each written workload, or else its first possible one.
+
+    A workload that keeps its templates and gets no new pods had its obstacles before the change.
+    It is only included with `as_it_stands`.
+    """
+    for target in targets:
+        if target.shown not in obstacles_by_target:
+            continue
+        obstacles = obstacles_by_target[target.shown]
+        keeps_templates = target.before and templates_of(target.before) == templates_of(target.item)
+        if target.change == SAME and keeps_templates and not as_it_stands:
+            continue
+        certain = [obstacle for obstacle in obstacles if obstacle.is_certain]
+        if certain:
+            yield from ((target.shown, obstacle) for obstacle in certain)
+        elif obstacles:
+            yield target.shown, obstacles[0]
 
 
 def doubt_code(obstacle: StartObstacle) -> DoubtCode:
-    """Return the code of an uncertain obstacle."""
+    """Return the code of the doubt under which an uncertain obstacle is reported."""
     return DoubtCode.REFERENCE if obstacle.need else DoubtCode.MAY_NOT_START
 
 
 def start_topic(obstacle: StartObstacle) -> RiskTopic:
-    """Return the topic of a certain obstacle."""
+    """Return the topic of the risk under which a certain obstacle is reported."""
     return RiskTopic.UNFILLED_VALUE if obstacle.may_be_filled_in else RiskTopic.CANNOT_START
 
 
 def start_origin(name: ObjectName, obstacle: StartObstacle) -> RiskOrigin:
-    """Return the words for an obstacle, with its field and the value that was probably meant."""
-    who = str(name) if name.kind == BARE_POD else f"a new pod of {name}"
-    what = "become Ready" if obstacle.only_unready else "start"
+    """Describe an obstacle of the workload `name`, with its fields and the facts for a fix."""
+    subject = str(name) if name.kind == BARE_POD else f"a new pod of {name}"
+    verb = "become Ready" if obstacle.only_unready else "start"
     origin = RiskOrigin(
         name,
-        f"{who} {certainty_verb(is_certain=obstacle.is_certain)} not {what}",
+        f"{subject} {certainty_verb(is_certain=obstacle.is_certain)} not {verb}",
         obstacle.clause,
-        (_READ_KEYS,) if obstacle.is_unread else (),
+        (_READ_KEYS_NOTE,) if obstacle.is_unread else (),
         suspects=suspects.of_obstacle(obstacle),
-        about=_about(obstacle),
+        about=_finding_subject(obstacle),
     )
     if obstacle.meant:
         return replace(origin, facts=MistypedValue(obstacle.path[-1], obstacle.meant))
@@ -60,7 +78,9 @@ def start_origin(name: ObjectName, obstacle: StartObstacle) -> RiskOrigin:
     return replace(origin, facts=MissingKey(name, obstacle.keys)) if is_missing else origin
 
 
-def _about(obstacle: StartObstacle) -> str:
+def _finding_subject(obstacle: StartObstacle) -> str:
+    """Return the text that tells this obstacle from the others of its workload."""
     if obstacle.path[:1] == ("resources",):
-        return obstacle.container  # stored baselines know it by that
+        # The baseline files of `check` identify such a finding by its container alone.
+        return obstacle.container
     return " ".join((obstacle.container, *obstacle.path, str(obstacle.requirement or ""))).strip()

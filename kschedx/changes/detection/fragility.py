@@ -1,4 +1,9 @@
-"""Sorts the risks of a drain or a failure by what their workloads' owners have to do."""
+"""Classifies how badly a workload fares when a node is drained or fails.
+
+When the drain or failure of each node is simulated, the answer groups the workloads by their
+`Fragility`. The classes follow what a workload's owners have to do. For example, a single replica
+that is briefly down is set apart from a workload that stays down.
+"""
 
 from __future__ import annotations
 
@@ -15,35 +20,39 @@ from kschedx.replay.simulate.world import World
 
 
 def fragility_of(risk: Risk, world: World) -> Fragility:
-    """Return how badly the workload of a risk fares in a simulation."""
+    """Return how badly the workload of a risk fares. `world` is the simulation's final state."""
     if risk.code in (RiskCode.REFUSED, RiskCode.STUCK):
         return Fragility.BLOCKS
     effect = risk.effect
     if risk.code is RiskCode.LOSS:
-        return _of_loss(effect, world) if effect else Fragility.STAYS_DOWN
-    if effect is None or risk.code not in (
-        RiskCode.OUTAGE,
-        RiskCode.NO_MAJORITY,
-        RiskCode.PREEMPTION,
-    ):
+        # The loss of the control plane has no `effect` on one workload.
+        return _fragility_of_loss(effect, world) if effect else Fragility.STAYS_DOWN
+    loses_ready_pods = risk.code in (RiskCode.OUTAGE, RiskCode.NO_MAJORITY, RiskCode.PREEMPTION)
+    if effect is None or not loses_ready_pods:
         return Fragility.OTHER
     if not effect.goes_down or workload_kind(effect.owner.kind).runs_to_completion:
         return Fragility.DIPS
     return Fragility.SINGLE_REPLICA if effect.wanted == 1 else Fragility.GOES_DOWN
 
 
-def _of_loss(effect: Effect, world: World) -> Fragility:
+def _fragility_of_loss(effect: Effect, world: World) -> Fragility:
+    """Classify a workload that ends with fewer Ready pods than it had and wants."""
     if effect.owner.kind == BARE_POD or failure_of(world, effect.owner):
         return Fragility.ENDS
     if effect.ends_down:
         return Fragility.STAYS_DOWN
-    item = world.store.workloads.get(effect.owner)
-    if lacks_majority(item, effect.after.min, effect.before):
-        is_unknown = has_unknown_roles(world, effect.owner)
-        return Fragility.STAYS_SHORT if is_unknown else Fragility.NO_MAJORITY
-    is_member = item is not None and item.has_ordinals and world.failed_nodes
+    workload = world.store.workloads.get(effect.owner)
+    if lacks_majority(workload, effect.after.min, effect.before):
+        # The pods of an unknown operator may not be peers, and so may need no majority.
+        may_not_be_peers = has_unknown_roles(world, effect.owner)
+        return Fragility.STAYS_SHORT if may_not_be_peers else Fragility.NO_MAJORITY
+    # A StatefulSet does not replace a pod on a failed node. That needs no action if the other pods
+    # satisfy its budget, and if a lack of room is not what keeps a pod away.
+    is_stateful_set_in_failure = (
+        workload is not None and workload.has_ordinals and world.failed_nodes
+    )
     if (
-        is_member
+        is_stateful_set_in_failure
         and not any(_lacks_room(live, world) for live in active_pods_of(effect.owner, world.store))
         and not budgets_left_broken(world, effect.owner)
     ):

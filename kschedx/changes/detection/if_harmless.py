@@ -1,4 +1,9 @@
-"""What a change with a doubt would do, if the unknown does no harm."""
+"""Says what a change would do if the things that kschedx could not check turn out harmless.
+
+A "doubt" is something that was not read or simulated, such as a Secret that may be missing. It can
+make the verdict "Not checked", which alone tells the user little. So the closing sentences of the
+answer, its "outlook", go on to say that the rollout would otherwise complete, for example.
+"""
 
 from kschedx.base.record import replace
 from kschedx.changes.detection.assess import assess
@@ -10,21 +15,20 @@ from kschedx.replay.simulate.undecided_pods import passing_unchecked_rules, unde
 
 
 def answer_outlook(result: ChangeResult) -> str:
-    """Return the outlook of a card, and what follows if the doubts are groundless."""
+    """Return the closing sentences of an answer, with what follows if its doubts are harmless."""
     outlook = outlook_of(result)
     if not result.assessment.doubts or (result.drain and result.drain_summary.outlook):
-        return outlook  # such a drain says itself that nothing else stops it
-    return " ".join(filter(None, (outlook, _if_harmless(result))))
+        return outlook  # a drain's own outlook already says that nothing else stops it
+    return " ".join(filter(None, (outlook, _describe_if_harmless(result))))
 
 
-def _if_harmless(result: ChangeResult) -> str:
-    """Return a sentence on what follows if the doubts are groundless; empty if nothing new does.
-
-    Undecided pods have stayed Pending so far. That takes a second assessment, in which they do not.
-    """
+def _describe_if_harmless(result: ChangeResult) -> str:
+    """Return a sentence on what follows if the doubts are harmless; empty if nothing new does."""
     world = result.world
-    known = result.assessment.risks
+    known_risks = result.assessment.risks
     if world.settled and any(undecided_pod(world, key) for key in world.not_checked):
+        # Some pods have stayed Pending only because a scheduling rule could not be checked. Assess
+        # the change again with each such rule counting as met, and without the costly extras.
         scenario = replace(
             result.worst.scenario, control_plane=passing_unchecked_rules(result.plane)
         )
@@ -33,16 +37,18 @@ def _if_harmless(result: ChangeResult) -> str:
     elif not result.ends_well:
         return ""
     if risks := result.assessment.risks:
-        is_new = not known or known[0].clause != risks[0].clause
+        is_new = not known_risks or known_risks[0].clause != risks[0].clause
         return f"{IF_HARMLESS}, {risks[0].clause}." if is_new else ""
     is_safe = result.assessment.verdict is Verdict.OK or result.ends_well
-    # If no pod is simulated, the doubt is about all that the change does.
-    has_more = is_safe and not known and (result.effects or result.summaries)
-    return f"{IF_HARMLESS}, {_prediction(result)}." if has_more else ""
+    # If no pod is simulated, the doubt is about all that the change does, and nothing is to add.
+    if is_safe and not known_risks and (result.effects or result.summaries):
+        return f"{IF_HARMLESS}, {_predict_success(result)}."
+    return ""
 
 
-def _prediction(result: ChangeResult) -> str:
+def _predict_success(result: ChangeResult) -> str:
+    """Return a clause on how a change without any risk would end."""
     if len(result.summaries) == 1:
-        part = result.drain
-        return part.prediction if part else result.rollouts[0].prediction(result.effects)
+        drain = result.drain
+        return drain.prediction if drain else result.rollouts[0].prediction(result.effects)
     return "every workload would get its pods"

@@ -1,8 +1,9 @@
 """Which Jobs of a namespace still exist when a CronJob runs next?
 
-A finished Job counts for the quota count/jobs.batch until it is deleted. So do its pods for
-count/pods, and the claims of their ephemeral volumes. kschedx reads no schedule, so it cannot tell
-whether a Job that is going to be deleted is gone in time.
+That decides whether a ResourceQuota admits the next run. A finished Job counts for count/jobs.batch
+until it is deleted. So do its pods for count/pods, and the claims of their ephemeral volumes.
+kschedx reads no schedule, so it cannot tell whether a Job that is going to be deleted is gone in
+time.
 """
 
 from collections.abc import Collection
@@ -15,7 +16,7 @@ from kschedx.replay.simulate.world import World
 
 
 def jobs_in(world: World, namespace: str) -> list[Workload]:
-    """Return the Jobs of a namespace, without those that only stand for a next run."""
+    """Return the Jobs of a namespace, without those that kschedx makes up for a next run."""
     return [
         item
         for owner, item in world.store.workloads.items()
@@ -29,10 +30,10 @@ def is_kept(job: Workload, world: World, with_new_limits: Collection[Owner]) -> 
 
     `with_new_limits` has the CronJobs whose history limits the change sets.
     """
-    whole = world.snapshot.original(job)
-    if whole is None or job.metadata.deletion_timestamp:
+    document = world.snapshot.original(job)  # None if the input lacks some fields, such as the TTL
+    if document is None or job.metadata.deletion_timestamp:
         return False
-    if value_at(whole, "spec.ttlSecondsAfterFinished") is not None:
+    if value_at(document, "spec.ttlSecondsAfterFinished") is not None:
         return False
     owner = owner_of(job.metadata)
     if owner is None:

@@ -1,4 +1,9 @@
-"""The notes on what a deletion leaves: claims, and objects that refer to what goes."""
+"""Writes the notes on what stays behind when a script deletes objects.
+
+After `kubectl delete statefulset db`, a note says that its claims stay, with their data. After the
+deletion of a Service, Secret or ConfigMap, a note says which Ingresses still refer to it, or that
+no workload or Ingress needs it. The latter is only said if the relevant kinds were read.
+"""
 
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
@@ -27,46 +32,59 @@ from kschedx.replay.simulate.controllers.statefulset_claims import (
 )
 
 _POD_SOURCES: Final[tuple[type[Object], ...]] = (Pod, CronJob, *APPLIED)
+"""The kinds that must have been read to know all that the pods of a namespace require."""
 _INGRESS: Final = "Ingress"
-_OF_INGRESS: Final = {"service": "Service", "serviceName": "Service", "secretName": "Secret"}
+_KIND_BY_INGRESS_FIELD: Final = {
+    "service": "Service",
+    "serviceName": "Service",
+    "secretName": "Secret",
+}
 """The fields with which an Ingress names another object, and the kind of that object."""
 
 
 def leftover_notes(result: ChangeResult) -> Iterator[str]:
-    """Yield what stays. That nothing refers to an object is said only of kinds that were read."""
-    last: dict[ObjectName, Write] = {}
-    for end in (each.end for each in result.commands):
-        last |= {name: Write(None, None) for name in end.request.deleted_unread}
-        last |= {write.name: write for write in end.writes if not write.refusals}
-    deleted = (write.old for write in last.values() if write.is_deletion and not write.orphans)
-    yield from _claim_notes([each for each in deleted if isinstance(each, Workload)], result)
-    gone = [name for name, write in last.items() if write.is_deletion]
-    is_vague = any(not name.name or name.kind == Namespace.kind_name for name in gone)
-    if not (is_vague or any(each.end.request.is_undecided for each in result.commands)):
-        yield from _reference_notes(gone, last, result)
+    """Yield notes on the claims that stay, and on references to the deleted objects."""
+    last_writes: dict[ObjectName, Write] = {}
+    for command in result.commands:
+        end = command.end
+        # A write without any object stands for the deletion of an object that was not read.
+        last_writes |= {name: Write(None, None) for name in end.request.deleted_unread}
+        last_writes |= {write.name: write for write in end.writes if not write.refusals}
+    deletions = {name: write for name, write in last_writes.items() if write.is_deletion}
+    deleted_with_pods = (write.old for write in deletions.values() if not write.orphans)
+    workloads = [item for item in deleted_with_pods if isinstance(item, Workload)]
+    yield from _claim_notes(workloads, result)
+    # A deletion without a name, or that of a whole namespace, removes objects that are not known.
+    is_vague = any(not name.name or name.kind == Namespace.kind_name for name in deletions)
+    if not (is_vague or any(command.end.request.is_undecided for command in result.commands)):
+        yield from _reference_notes(list(deletions), last_writes, result)
 
 
 def _reference_notes(
-    gone: Sequence[ObjectName], last: Mapping[ObjectName, Write], result: ChangeResult
+    deleted: Sequence[ObjectName], last_writes: Mapping[ObjectName, Write], result: ChangeResult
 ) -> Iterator[str]:
-    unused = []
-    configs = [name for name in gone if name.kind in CONFIG_KINDS]
+    """Yield notes on whether workloads or Ingresses still refer to the deleted objects."""
+    unused_clauses = []
+    configs = [name for name in deleted if name.kind in CONFIG_KINDS]
     if configs and all(_is_needless(name, result) for name in configs):
-        unused.append(f"no remaining workload needs {_named(configs)}")
-    routed = [name for name in gone if name.kind in _OF_INGRESS.values()]
-    references = dict(_ingress_references(result.before, last)) if routed else {}
-    users = {user: names for user, names in references.items() if not names.isdisjoint(routed)}
-    if users:
-        used = [name for name in routed if any(name in names for names in users.values())]
-        subject = join_few_names(list(map(str, users)))
-        yield f"{subject} still {inflect(len(users), 'refers', 'refer')} to {_named(used)}"
+        unused_clauses.append(f"no remaining workload needs {_describe_deleted(configs)}")
+    # The deleted Services and Secrets, which an Ingress may name.
+    routed = [name for name in deleted if name.kind in _KIND_BY_INGRESS_FIELD.values()]
+    references = dict(_ingress_references(result.before, last_writes)) if routed else {}
+    ingresses = [ingress for ingress, names in references.items() if not names.isdisjoint(routed)]
+    if ingresses:
+        referenced = {name for ingress in ingresses for name in references[ingress]}
+        used = [name for name in routed if name in referenced]
+        subject = join_few_names(list(map(str, ingresses)))
+        verb = inflect(len(ingresses), "refers", "refer")
+        yield f"{subject} still {verb} to {_describe_deleted(used)}"
     elif routed and all(result.before.has_listed(_INGRESS, name.namespace) for name in routed):
-        unused.append(f"no remaining Ingress refers to {_named(routed)}")
-    if unused:
-        yield f"{', and '.join(unused)}. Other clients are not checked"
+        unused_clauses.append(f"no remaining Ingress refers to {_describe_deleted(routed)}")
+    if unused_clauses:
+        yield f"{', and '.join(unused_clauses)}. Other clients are not checked"
 
 
-def _named(names: Sequence[ObjectName]) -> str:
+def _describe_deleted(names: Sequence[ObjectName]) -> str:
     """Return the name of one object, or words such as "the deleted Secret and Services"."""
     if len(names) == 1:
         return str(short_name(names[0]))
@@ -75,44 +93,48 @@ def _named(names: Sequence[ObjectName]) -> str:
 
 
 def _claim_notes(deleted: Sequence[Workload], result: ChangeResult) -> Iterator[str]:
+    """Yield notes on the volume claims that outlive the deleted workloads."""
     before = result.before
-    now = result.world.snapshot
-    keys: list[str] = []
-    unread: list[str] = []
-    for item in deleted:
-        keys += map(key_of, claims_by_ordinal(item, before))
-        keys += (f"{item.namespace}/{c}" for t in item.templates for c in named_claims(t.spec))
-        keeps_claims = item.claim_templates and not deletes_claims_with_set(item)
-        if keeps_claims and not before.read(PersistentVolumeClaim, item.namespace):
-            unread.append(str(ObjectName.of(item)))
-    claims = filter(None, (now.get(PersistentVolumeClaim, key) for key in dict.fromkeys(keys)))
-    if kept := [key_of(claim) for claim in claims if not claim.metadata.deletion_timestamp]:
+    after = result.world.snapshot
+    claim_keys: list[str] = []
+    with_unread_claims: list[str] = []
+    for workload in deleted:
+        claim_keys += map(key_of, claims_by_ordinal(workload, before))
+        for template in workload.templates:
+            claim_keys += (f"{workload.namespace}/{name}" for name in named_claims(template.spec))
+        keeps_claims = workload.claim_templates and not deletes_claims_with_set(workload)
+        if keeps_claims and not before.read(PersistentVolumeClaim, workload.namespace):
+            with_unread_claims.append(str(ObjectName.of(workload)))
+    claims = (after.get(PersistentVolumeClaim, key) for key in dict.fromkeys(claim_keys))
+    kept = [key_of(claim) for claim in claims if claim and not claim.metadata.deletion_timestamp]
+    if kept:
         verb = inflect(len(kept), "stays, with its", "stay, with their")
         yield f"the {noun_and_names('claim', kept)} {verb} data"
-    if unread:
-        yield f"any claims from the templates of {join_few_names(unread)} stay, with their data"
+    if with_unread_claims:
+        names = join_few_names(with_unread_claims)
+        yield f"any claims from the templates of {names} stay, with their data"
 
 
 def _is_needless(name: ObjectName, result: ChangeResult) -> bool:
-    """Return whether all that makes pods in a namespace is known, and requires other objects."""
-    now = result.world.snapshot
+    """Return whether it is certain that no remaining workload requires a ConfigMap or Secret."""
+    after = result.world.snapshot
     namespace = name.namespace
     if not all(result.before.read(kind, namespace) for kind in _POD_SOURCES):
         return False
     for item in _pod_sources(namespace, result):
-        required = requirements_of(item, now)
-        account = now.get(ServiceAccount, f"{namespace}/{account_of(item, now)}")
-        of_account = (account and requirements_of(account, now)) or ()
-        if required is None:
+        required = requirements_of(item, after)
+        account = after.get(ServiceAccount, f"{namespace}/{account_of(item, after)}")
+        required_by_account = (account and requirements_of(account, after)) or ()
+        if required is None:  # the input lacks this workload's references
             return False
-        if any(
-            (each.kind, each.name) == (name.kind, name.name) for each in (*required, *of_account)
-        ):
-            return False
+        for requirement in (*required, *required_by_account):
+            if (requirement.kind, requirement.name) == (name.kind, name.name):
+                return False
     return True
 
 
 def _pod_sources(namespace: str, result: ChangeResult) -> Iterator[Object]:
+    """Yield the objects from which a namespace's pods are made after the change."""
     store = result.world.store
     for owner, item in store.workloads.items():
         if owner.namespace == namespace and store.top_owner(owner) == owner:
@@ -122,24 +144,29 @@ def _pod_sources(namespace: str, result: ChangeResult) -> Iterator[Object]:
 
 
 def _ingress_references(
-    before: Snapshot, written: Mapping[ObjectName, Write]
+    before: Snapshot, last_writes: Mapping[ObjectName, Write]
 ) -> Iterator[tuple[ObjectName, set[ObjectName]]]:
     """Yield each Ingress that exists after the change, with the objects that it names."""
-    read = (ObjectName(*address) for address in before.unread_objects if address[0] == _INGRESS)
-    for name in dict.fromkeys((*read, *(each for each in written if each.kind == _INGRESS))):
-        write = written.get(name)
+    # kschedx has no type for an Ingress, so a snapshot holds it among the `unread_objects`.
+    stored = (ObjectName(*address) for address in before.unread_objects if address[0] == _INGRESS)
+    written = (name for name in last_writes if name.kind == _INGRESS)
+    for name in dict.fromkeys((*stored, *written)):
+        write = last_writes.get(name)
         if write is None or not write.is_deletion:
             document = (write and write.after) or before.unread_object(*name.parts)
-            yield name, set(_names_in(value_at(document, "spec"), name.namespace))
+            yield name, set(_referenced_objects(value_at(document, "spec"), name.namespace))
 
 
-def _names_in(value: Any, namespace: str) -> Iterator[ObjectName]:
+def _referenced_objects(value: Any, namespace: str) -> Iterator[ObjectName]:
+    """Yield the Services and Secrets that are named anywhere in a part of an Ingress's spec."""
     if isinstance(value, list):
-        for each in value:
-            yield from _names_in(each, namespace)
+        for item in value:
+            yield from _referenced_objects(item, namespace)
     elif isinstance(value, dict):
         for field, part in value.items():
-            if field in _OF_INGRESS:
-                yield ObjectName(_OF_INGRESS[field], namespace, str(value_at(part, "name") or part))
+            if field in _KIND_BY_INGRESS_FIELD:
+                yield ObjectName(
+                    _KIND_BY_INGRESS_FIELD[field], namespace, str(value_at(part, "name") or part)
+                )
             else:
-                yield from _names_in(part, namespace)
+                yield from _referenced_objects(part, namespace)

@@ -1,7 +1,9 @@
-"""Fills a `ChangeResult` for manifests, in a faster way than the simulation of a script.
+"""Assesses the deployment of a set of manifests, as `kschedx check` does.
 
+A repository can change hundreds of workloads, so this is faster than the simulation of a script.
 All objects are written at once, in one order of events. Each rollout is then proved harmless, or
-else assessed as a change of its own.
+else simulated on its own. This module only gathers what the analyses in `new_pods/` and `refusals/`
+find into one `ChangeResult`, from which the risks and the verdict follow.
 """
 
 from collections.abc import Sequence
@@ -32,56 +34,64 @@ from kschedx.replay.simulate.scenario import PlainChange
 
 
 def assess_manifests(analysis: NewPodAnalysis) -> ChangeResult:
-    """Return the result for all that a plan writes and deletes, with its hooks."""
+    """Return the result for a whole deployment: workloads, other objects, deletions and hooks."""
     applied = analysis.applied
-    plan = analysis.applied.plan
+    plan = applied.plan
     result = with_workloads(analysis)
     options = replace(result.options, writes=plan.writes, pruned_by=plan.pruned_by)
-    unknowns = *(result.unknowns or ()), *possible_refusals(plan), *doubts_about_writes(plan)
+    doubts = (*(result.unknowns or ()), *possible_refusals(plan), *doubts_about_writes(plan))
     return replace(
         result,
         options=options,
         refusals=(*result.refusals, *refusals_in(plan)),
         obstacles=(*result.obstacles, *shared_volumes(applied), *wave_obstacles(plan)),
         already_failing=tuple(already_failing(analysis)) if options.as_it_stands else (),
-        unknowns=(*unknowns, *undefined_config_maps(applied)),
+        unknowns=(*doubts, *undefined_config_maps(applied)),
         may_roll_out=[applied.by_name[name].item for name in plan.seem_unchanged],
-        of_parts=(*result.of_parts, *hook_issues(analysis), *_of_nodes(analysis)),
+        of_parts=(*result.of_parts, *hook_issues(analysis), *_node_issues(analysis)),
     )
 
 
 def with_workloads(analysis: NewPodAnalysis) -> ChangeResult:
-    """Return the result for the written workloads: their new pods, rollouts and stages."""
+    """Return the result for the written workloads only: for their new pods and their rollouts."""
     applied = analysis.applied
     result = result_of_pods(analysis)
-    of_parts = [each for rollout in analysis.rollouts for each in rollout.issues()]
-    of_parts += (*preempting_rollouts(analysis), *taken_room(analysis))
-    of_parts += (*of_refused_rollouts(applied, result.obstacles), *of_unusual_starts(applied))
+    issues = [issue for rollout in analysis.rollouts for issue in rollout.issues()]
+    issues += preempting_rollouts(analysis)
+    issues += taken_room(analysis)
+    issues += of_refused_rollouts(applied, result.obstacles)
+    issues += of_unusual_starts(applied)
+    # Some custom resources, such as Argo Workflows, start their pods in stages.
     if any(change.stages for change in applied.plan.resources):
         from kschedx.changes.detection.new_pods.stages import stage_issues
 
-        of_parts += stage_issues(analysis)
+        issues += stage_issues(analysis)
     changed = (target.shown for target in applied.targets if target.change == CHANGED)
     autoscaled = [target for target in applied.targets if target.scaling and not target.refused]
+    without_new_pods = (target.owner for target in applied.plan.without_new_pods)
     return replace(
         result,
         options=replace(analysis.options, before=applied.before, autoscaled=autoscaled),
         effects=applied.effects,
         targets=applied.targets,
-        unfinished=[
-            t.owner for t in applied.plan.without_new_pods if failure_of(applied.world, t.owner)
-        ],
+        unfinished=[owner for owner in without_new_pods if failure_of(applied.world, owner)],
         rollouts_to_come={name: name in applied.proved_rollouts for name in changed},
         rolled_out=lambda: applied.rolled_out.world,
-        of_parts=of_parts,
+        of_parts=issues,
     )
 
 
-def _of_nodes(analysis: NewPodAnalysis) -> Sequence[Issue]:
-    """Return the issues of new taints and cordons, which no other part of a plan waits for."""
+def _node_issues(analysis: NewPodAnalysis) -> Sequence[Issue]:
+    """Return the risks and doubts of manifests that change a Node, as with a taint or a cordon.
+
+    These changes are simulated on their own, in the cluster as it is before the deployment.
+    """
     applied = analysis.applied
-    writes = (each for each in applied.plan.sync.writes.values() if each.old and not each.refusals)
-    steps = [put_node(w.new, w.old) for w in writes if isinstance(w.new, Node) and w.changes_spec]
+    steps = []
+    for write in applied.plan.sync.writes.values():
+        is_accepted_update = write.old and not write.refusals
+        if is_accepted_update and isinstance(write.new, Node) and write.changes_spec:
+            steps.append(put_node(write.new, write.old))
     if not steps:
         return ()
     scenario = PlainChange(applied.control_plane, applied.before, Change((*steps, SettleNewPods())))

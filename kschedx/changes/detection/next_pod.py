@@ -1,7 +1,9 @@
 """Would a pod that is created after a change be admitted, get a node, and start?
 
-A change can do its harm later: a new taint stops no pod, but keeps the next one Pending. This is
-the quick test of one such pod. It asks admission and the scheduler once, and runs no simulation.
+A change can do its harm later: a new NoSchedule taint stops no pod, but keeps the next one Pending.
+`NextPod` is the quick test of one such pod. It asks admission and the scheduler once, and runs no
+simulation. Its subclasses test the replacement of a running pod, and the next Job of a CronJob. A
+`World` is the state of the simulated cluster.
 """
 
 from collections.abc import Collection
@@ -33,11 +35,17 @@ from kschedx.replay.simulate.placing import find_ample_node
 from kschedx.replay.simulate.world import World
 
 _MAX_NODES_ASKED_ABOUT: Final = 30_000
-"""Each question to the autoscaler looks at all nodes. Beyond this sum, the rest is a doubt."""
+"""A limit on the work for the autoscaler: the number of questions times the number of nodes.
+
+Each question looks at all nodes. Beyond the limit, it stays unknown whether a pod gets a node.
+"""
 
 
 class ScaleUps:
-    """The autoscaler's answers in one state of the cluster, once for the replicas of a workload."""
+    """Asks the node autoscaler whether it would add a node for a pod, in one state of the cluster.
+
+    The answer is cached for all pods with the same controller and volume claims.
+    """
 
     def __init__(self, world: World) -> None:
         self._world = world
@@ -46,11 +54,12 @@ class ScaleUps:
 
     @property
     def are_used_up(self) -> bool:
+        """Whether the limit on questions to the autoscaler is reached."""
         return len(self._answers) * len(self._world.cluster.nodes) >= _MAX_NODES_ASKED_ABOUT
 
     def adds_node(self, pod: Pod) -> bool | None:
         """Return whether the autoscaler would add a node for the pod; None if that is unknown."""
-        if self._model() is None:
+        if self._model() is None:  # there is no autoscaler to ask
             return False
         key = pod.namespace, pod.metadata.controller or pod.name, tuple(named_claims(pod.spec))
         if key not in self._answers:
@@ -63,7 +72,7 @@ class ScaleUps:
 
 
 class NextPod(Record, dict=True):
-    """One pod that is created later, in one state of the cluster. Subclasses say which pod."""
+    """The test of one future pod, in one state of the cluster. Subclasses say which pod."""
 
     world: World
     plane: ControlPlane
@@ -81,7 +90,7 @@ class NextPod(Record, dict=True):
 
     @property
     def gone(self) -> Collection[str]:
-        """The keys of the pods that have ended by the time that this one is created."""
+        """The keys of the pods that have stopped running by the time that this pod is created."""
         raise NotImplementedError
 
     @property
@@ -91,12 +100,15 @@ class NextPod(Record, dict=True):
 
     @cached_property
     def lack(self) -> StartObstacle | None:
-        """The worst obstacle to its start, such as a deleted Secret; None if there is none."""
+        """The worst obstacle to the pod's start, such as a deleted Secret; None without one."""
         raise NotImplementedError
 
     @property
     def deleted(self) -> Collection[str]:
-        """The keys of the pods that no longer exist by then. Other pods that have ended do."""
+        """The keys of the pods that no longer exist by the time that this pod is created.
+
+        A pod that has only stopped running still counts for a quota such as count/pods.
+        """
         return self.gone
 
     @cached_property
@@ -119,13 +131,16 @@ class NextPod(Record, dict=True):
         """Why the API server would not create the pod; None if it would."""
         world = self.world
         pod = self.pod
-        found = list(creation_refusals(pod.pod, world.admission.rules, self.source))
+        refusals = list(creation_refusals(pod.pod, world.admission.rules, self.source))
         if quotas := world.snapshot.in_namespace(ResourceQuota, pod.namespace):
             pods = world.store.pods.in_namespace(pod.namespace)
-            left = [live for live in pods if not (live.terminating or live.key in self.deleted)]
-            ended = {live.key for live in left if live.terminal or live.key in self.gone}
-            found += quota_refusals(pod, quotas.values(), (live.view for live in left), idle=ended)
-        return next(iter(found), None) or world.webhooks.lasting_refusal(pod.pod, world.snapshot)
+            existing = [live for live in pods if not (live.terminating or live.key in self.deleted)]
+            ended = {live.key for live in existing if live.terminal or live.key in self.gone}
+            views = (live.view for live in existing)
+            refusals += quota_refusals(pod, quotas.values(), views, idle=ended)
+        if refusals:
+            return refusals[0]
+        return world.webhooks.lasting_refusal(pod.pod, world.snapshot)
 
     @cached_property
     def claim_refusal(self) -> QuotaRefusal | None:
@@ -134,6 +149,7 @@ class NextPod(Record, dict=True):
         if not any(volume.ephemeral for volume in pod.spec.volumes):
             return None
         snapshot = self.world.snapshot
+        # The claims of ephemeral volumes are deleted with their pods, which frees their quota.
         deleted_pods = self.world.store.pods.with_keys(self.deleted)
         freed = {key_of(claim) for live in deleted_pods for claim in ephemeral_claims(live.pod)}
         freed &= snapshot.all(PersistentVolumeClaim).keys()
@@ -142,17 +158,18 @@ class NextPod(Record, dict=True):
 
     @property
     def any_refusal(self) -> CreationRefusal | None:
-        """Why the API server would not create the pod, or what it needs; None if it would."""
+        """Why the API server would not create the pod or an object that it needs; else None."""
         return self.refusal or self.claim_refusal
 
     @cached_property
     def gets_node(self) -> bool | None:
-        """Whether it gets a node, also by preemption or from an autoscaler; None if unknown."""
+        """Whether the pod gets a node, even by preemption or a scale-up; None if unknown."""
         pod = self.pod
         cluster = self.cluster
         scheduler = self.plane.scheduler_for(pod.pod)
         usual_node = cluster.nodes.get(self.usual_node)
         if not scheduler.serves(pod) or Ability.FILTER_NODE not in scheduler.abilities:
+            # The pod's scheduler cannot be asked. Assume that its usual node takes it, if it may.
             if (
                 usual_node
                 and may_run_on(pod, usual_node)
@@ -160,6 +177,7 @@ class NextPod(Record, dict=True):
             ):
                 return True
             return None
+        # First try the cheap tests, which stop at one node that fits.
         if usual_node is None:
             if find_ample_node(pod, cluster, scheduler, others=0):
                 return True
@@ -167,6 +185,7 @@ class NextPod(Record, dict=True):
             return True
         if self.scale_ups.are_used_up:
             return None
+        # Replay a whole scheduling cycle. Its `winners` are the best nodes that fit.
         decision = self.plane.without_ties.decisions.session([pod], cluster)[pod.key]
         if decision.winners or (decision.preemption and decision.preemption.nominated):
             return True
@@ -182,7 +201,7 @@ class NextPod(Record, dict=True):
         return is_refused or cannot_start or self.gets_node is False
 
     def evidence(self) -> Evidence:
-        """Return the scheduler's replay for the pod, which gets no node."""
+        """Replay the scheduler for a pod that gets no node, and return the facts to diagnose."""
         pod = self.pod.pod
         # Diagnoses compare the pod with its template, and blame admission for any difference.
         snapshot = self.cluster.snapshot.with_objects([self.source, pod])
@@ -191,7 +210,7 @@ class NextPod(Record, dict=True):
         return replace(with_autoscaler(evidence, self.world), planned=True)
 
     def why(self) -> Summary:
-        """Return why the pod would not run."""
+        """Explain why the pod would not run. Call this only if it `fails`."""
         if self.refusal is not None:
             rows = tuple(refusal_rows(self.refusal))
             return Summary(refusal_reason(self.refusal), rows, symptom="a new pod would be refused")

@@ -1,7 +1,11 @@
-"""The next restart: would a pod that keeps running be replaced, in the state that a change leaves?
+"""After a change, could a pod that keeps running still be replaced when it next restarts?
 
-No kind of change has a rule of its own. A pod is taken away, and its replacement must be admitted,
-get a node and start.
+Deleting a Secret, lowering a quota or removing a node label stops no running pod. The harm shows
+only when the pod has to be replaced. One test covers all such changes: the pod is taken away, and
+its replacement must be admitted, get a node and start. A failure is reported only if the same test
+passes in the cluster before the change.
+
+A `World` is the state of the simulated cluster, and a `LivePod` is a pod in it.
 """
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -42,7 +46,8 @@ from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.other_pods import may_run_on
 from kschedx.replay.simulate.world import World
 
-_OF_NAMESPACE: Final = (LimitRange, Namespace, ResourceQuota, ServiceAccount)
+_NAMESPACE_WIDE_KINDS: Final = (LimitRange, Namespace, ResourceQuota, ServiceAccount)
+"""The kinds whose changes may affect every new pod of their namespace."""
 
 
 class Restart(NextPod):
@@ -52,24 +57,30 @@ class Restart(NextPod):
 
     @cached_property
     def source(self) -> Object:
+        """The object from whose template the new pod is made."""
         return self.world.store.source_of(self.old)
 
     @cached_property
     def pod(self) -> PodView:
         """The new pod. It has the name and the claims of the old one, and a DaemonSet's node."""
         world = self.world
-        item = self.source
+        source = self.source
         old = self.old.pod
         new = old.as_replacement()
-        if isinstance(item, Workload) and len(item.templates) == 1 and not item.members:
-            made = world.admission.next_pod_of(item).spec
-            if isinstance(item, Rollable) and not (item.replaces_pods or item.one_per_node):
-                new = replace(new, spec=replace(made, volumes=old.spec.volumes))
-            new = new.with_spec(containers=made.containers, init_containers=made.init_containers)
+        # An operator's workload has `members`, and no template that is valid for all its pods.
+        if isinstance(source, Workload) and len(source.templates) == 1 and not source.members:
+            admitted = world.admission.next_pod_of(source).spec
+            if isinstance(source, Rollable) and not (source.replaces_pods or source.one_per_node):
+                # With the strategy OnDelete, the whole template may be newer than the old pod.
+                new = replace(new, spec=replace(admitted, volumes=old.spec.volumes))
+            new = new.with_spec(
+                containers=admitted.containers, init_containers=admitted.init_containers
+            )
         return world.cluster.view(new)
 
     @property
     def gone(self) -> Collection[str]:
+        """The keys of the pods that have stopped when the new pod is created: only the old one."""
         return (self.old.key,)
 
     @property
@@ -78,210 +89,254 @@ class Restart(NextPod):
 
     @cached_property
     def cluster(self) -> ClusterView:
-        """The cluster without the old pod. Its deleted claims have gone with it."""
+        """The cluster without the old pod, and without its claims that are being deleted."""
         world = self.world
         cluster = world.cluster.without_pods([self.old.key])
-        made = (
-            claims_of(self.source, self.old.pod.name) if isinstance(self.source, Workload) else {}
+        source = self.source
+        from_templates = (
+            claims_of(source, self.old.pod.name) if isinstance(source, Workload) else {}
         )
         for key in _claim_keys(self.old):
             claim = world.snapshot.get(PersistentVolumeClaim, key)
-            if claim is not None and claim.metadata.deletion_timestamp:
-                snapshot = cluster.snapshot.without_object(PersistentVolumeClaim, key)
-                if claim.name in made.values():
-                    metadata = ObjectMeta(name=claim.name, namespace=claim.namespace)
-                    empty = PersistentVolumeClaim(
-                        metadata=metadata, spec=replace(claim.spec, volume_name="")
-                    )
-                    new = world.admission.admit_claim(empty, world.timestamp())
-                    snapshot = snapshot.with_objects(
-                        bind_immediate_claims([new], snapshot, world.server)
-                    )
-                cluster = cluster.with_snapshot(snapshot)
+            if claim is None or not claim.metadata.deletion_timestamp:
+                continue
+            # A deleted claim only stays as long as a pod uses it.
+            snapshot = cluster.snapshot.without_object(PersistentVolumeClaim, key)
+            if claim.name in from_templates.values():
+                # A StatefulSet creates the claim again, without its old volume.
+                metadata = ObjectMeta(name=claim.name, namespace=claim.namespace)
+                unbound = PersistentVolumeClaim(
+                    metadata=metadata, spec=replace(claim.spec, volume_name="")
+                )
+                admitted = world.admission.admit_claim(unbound, world.timestamp())
+                snapshot = snapshot.with_objects(
+                    bind_immediate_claims([admitted], snapshot, world.server)
+                )
+            cluster = cluster.with_snapshot(snapshot)
         return self.with_ephemeral_claims(cluster)
 
     @cached_property
     def lack(self) -> StartObstacle | None:
-        """The worst obstacle to its start. A template that is not rolled out may have a new one."""
+        """The worst obstacle to the new pod's start; None if there is none."""
         item = self.source
         world = self.world
         stored = world.initial.snapshot.get(type(item), key_of(item))
         if stored is not None and templates_of(stored) != templates_of(item):
+            # The template has changed without replacing this pod, and may have a fault of its own.
             start = PodStart(item, self.pod.pod.spec, stored, world.snapshot)
             return next(iter(start.obstacles()), None)
         return worst_lack(item, world.snapshot)
 
 
 class _NodeChange(NamedTuple):
+    """How a change alters one node."""
+
     labels: frozenset[tuple[str, str]]
     """The labels that the node has gained or lost."""
     taints: frozenset[Taint]
-    """Its new taints, which include that of a cordon."""
+    """The node's new taints, including that of a cordon."""
     has_other_capacity: bool
 
 
 class NextRestarts(Record, dict=True):
-    """The replacements of the pods whose node, namespace or references a change has touched."""
+    """Tests the replacements of the pods whose node, namespace or references a change touches."""
 
     world: World
+    """The cluster after the change."""
     plane: ControlPlane
     before: Snapshot
     left_out: Collection[Owner] = ()
+    """The workloads that are not tested here, because their new pods are tested elsewhere."""
 
     @cached_property
     def failing(self) -> dict[Owner, Restart]:
-        """One restart of each workload that fails now, and did not before the change."""
-        found: dict[Owner, Restart] = {}
+        """For each workload whose restart fails only after the change, one such restart."""
+        failing: dict[Owner, Restart] = {}
         for owner, restart in self._restarts:
             stop_if_out_of_work()
-            if owner not in found and restart.fails:
-                earlier = self._before(owner, restart)
+            if owner not in failing and restart.fails:
+                earlier = self._restart_before_change(owner, restart)
                 if earlier is None or not earlier.fails:
-                    found[owner] = restart
-        return found
+                    failing[owner] = restart
+        return failing
 
     def is_unknown(self, owner: Owner) -> bool:
-        """Return whether it is not known if the replacements of a workload get nodes."""
-        return any(each.gets_node is None for other, each in self._restarts if other == owner)
+        """Return whether it is unknown if the replacements of a workload's pods get nodes."""
+        restarts = (restart for workload, restart in self._restarts if workload == owner)
+        return any(restart.gets_node is None for restart in restarts)
 
     def doubts(self) -> Iterator[Doubt]:
-        """Yield one doubt for all workloads whose restart is unknown for the same reason."""
-        names: dict[tuple[str, DoubtCode], dict[ObjectName, None]] = {}
+        """Yield the restarts that could not be checked, as one doubt for each reason."""
+        # Each value is an ordered set.
+        workloads_by_reason: dict[tuple[str, DoubtCode], dict[ObjectName, None]] = {}
         for owner, restart in self._restarts:
-            is_said = owner in self.failing or owner in self.world.starts.doubts
-            if not is_said and (why := self._why_unknown(owner, restart)):
+            is_reported = owner in self.failing or owner in self.world.starts.doubts
+            if not is_reported and (why := self._why_unknown(owner, restart)):
                 code = doubt_code(restart.lack) if restart.lack else DoubtCode.NOT_READ
-                names.setdefault((why, code), {})[ObjectName(*owner)] = None
-        for (why, code), owners in names.items():
-            message = (
-                f"{join_few_names(list(map(str, owners)))} may be unable to start a new pod: {why}"
-            )
-            yield Doubt(message, is_about_outcome=False, code=code, objects=tuple(owners))
+                workloads_by_reason.setdefault((why, code), {})[ObjectName(*owner)] = None
+        for (why, code), workloads in workloads_by_reason.items():
+            names = join_few_names(list(map(str, workloads)))
+            message = f"{names} may be unable to start a new pod: {why}"
+            yield Doubt(message, is_about_outcome=False, code=code, objects=tuple(workloads))
 
     def _why_unknown(self, owner: Owner, restart: Restart) -> str:
-        now = self.world.snapshot
-        item = restart.source
+        """Return why it is unknown whether the change breaks a restart; empty if it is known."""
+        after = self.world.snapshot
+        source = restart.source
         namespace = owner.namespace
         if restart.lack:
             return restart.lack.clause
-        taken = self._taken_kinds.get(namespace, set())
-        if not taken.isdisjoint(CONFIG_KINDS) and requirements_of(item, now) is None:
+        removed_kinds = self._removed_kinds.get(namespace, set())
+        if not removed_kinds.isdisjoint(CONFIG_KINDS) and requirements_of(source, after) is None:
             return "the input lacks the names of the required ConfigMaps and Secrets"
-        account = names_in(restart.old.pod.spec, item, now)[NO_SERVICE_ACCOUNT]
-        if ServiceAccount.kind_name in taken and account is None:
+        account = names_in(restart.old.pod.spec, source, after)[NO_SERVICE_ACCOUNT]
+        if ServiceAccount.kind_name in removed_kinds and account is None:
             return "the input lacks the name of the ServiceAccount"
-        level, earlier_level = (
-            SecurityLevel.of(namespace, each, self.world.server) for each in (now, self.before)
-        )
-        if level and level != earlier_level and traits_of(item, now) is None:
+        level = SecurityLevel.of(namespace, after, self.world.server)
+        earlier_level = SecurityLevel.of(namespace, self.before, self.world.server)
+        if level and level != earlier_level and traits_of(source, after) is None:
             return "the input lacks the settings that Pod Security reads"
         if restart.gets_node is None:
-            earlier = self._before(owner, restart)
+            # That counts only if the pod was sure of a node before, or if its changed node bars it.
+            earlier = self._restart_before_change(owner, restart)
             node = self.world.cluster.nodes[restart.old.node]
-            is_closed = node.node.spec.unschedulable or not may_run_on(restart.pod, node)
-            if (earlier and earlier.gets_node) or (is_closed and node.name in self._node_changes):
+            is_barred = node.node.spec.unschedulable or not may_run_on(restart.pod, node)
+            if (earlier and earlier.gets_node) or (is_barred and node.name in self._node_changes):
                 return "it is not known whether one gets a node"
         return ""
 
-    def _before(self, owner: Owner, restart: Restart) -> Restart | None:
-        """Return the same restart before the change; None if the workload had no running pod."""
-        world = self._first_world
-        same = world.store.pods.get(restart.old.key)
-        pods = [same] if same else active_pods_of(owner, world.store)
-        running = (live for live in pods if live.node in world.cluster.nodes)
-        return next((Restart(world, self.plane, ScaleUps(world), live) for live in running), None)
+    def _restart_before_change(self, owner: Owner, restart: Restart) -> Restart | None:
+        """Return the same restart before the change; None if the workload had no running pod.
+
+        If the pod did not exist then, another pod of its workload is used.
+        """
+        world = self._world_before_change
+        same_pod = world.store.pods.get(restart.old.key)
+        pods = [same_pod] if same_pod else active_pods_of(owner, world.store)
+        for live in pods:
+            if live.node in world.cluster.nodes:
+                return Restart(world, self.plane, ScaleUps(world), live)
+        return None
 
     @cached_property
-    def _first_world(self) -> World:
+    def _world_before_change(self) -> World:
         return World(self.plane, self.before, self.world.timing)
 
     @cached_property
     def _restarts(self) -> list[tuple[Owner, Restart]]:
-        """One restart for all pods that are alike."""
+        """The restarts to test, each with its workload.
+
+        One pod stands for all that have the same controller, claims and change of their node.
+        """
         world = self.world
-        alike = dict[object, tuple[Owner, Restart]]()
+        restart_by_group = dict[object, tuple[Owner, Restart]]()
         scale_ups = ScaleUps(world)
-        for live in sorted(self._touched_pods(), key=lambda each: each.key):
+        for live in sorted(self._touched_pods(), key=lambda pod: pod.key):
             owner = world.store.workload_of(live)
-            if (
-                owner is None
-                or owner in self.left_out
-                or not (live.active and live.ready and world.cache.node(live.node))
-            ):
+            if owner is None or owner in self.left_out:
                 continue
+            if not (live.active and live.ready and world.cache.node(live.node)):
+                continue
+            # A pod that a Node owns is a static pod, which the kubelet starts by itself.
             if owner.kind != "Node" and not workload_kind(owner.kind).runs_to_completion:
-                key = live.owner, _claim_keys(live), self._node_changes.get(live.node)
-                alike.setdefault(key, (owner, Restart(world, self.plane, scale_ups, live)))
-        return list(alike.values())
+                group = (live.owner, _claim_keys(live), self._node_changes.get(live.node))
+                restart_by_group.setdefault(
+                    group, (owner, Restart(world, self.plane, scale_ups, live))
+                )
+        return list(restart_by_group.values())
 
     def _touched_pods(self) -> Iterator[LivePod]:
+        """Yield the pods whose replacements the change may affect, some of them several times."""
         world = self.world
-        pods = self.world.store.pods
-        if any(world.webhooks.without_endpoint()):
+        pods = world.store.pods
+        if any(world.webhooks.without_endpoint()):  # a webhook that is down may refuse any new pod
             yield from pods.values()
             return
-        yield from filter(self._feels_node_change, pods.on_nodes(self._node_changes.keys()))
+        yield from filter(
+            self._is_affected_by_node_change, pods.on_nodes(self._node_changes.keys())
+        )
         if any(change.taints for change in self._node_changes.values()):
-            yield from pods.on_nodes(set(world.cluster.cordoned))  # these need another node anyway
-        changed = (key for kind in _OF_NAMESPACE for key in self._changed(kind))
-        for namespace in {*(key.partition("/")[0] for key in changed), *self._taken_kinds}:
+            # The pods of cordoned nodes need another node, which a new taint may take from them.
+            yield from pods.on_nodes(set(world.cluster.cordoned))
+        changed_keys = (key for kind in _NAMESPACE_WIDE_KINDS for key in self._changed_keys(kind))
+        changed_namespaces = (key.partition("/")[0] for key in changed_keys)
+        for namespace in {*changed_namespaces, *self._removed_kinds}:
             yield from pods.in_namespace(namespace)
-        for key in self._changed(PersistentVolumeClaim):
-            claim = world.snapshot.get(PersistentVolumeClaim, key)
-            if claim is not None and claim.metadata.deletion_timestamp:
-                yield from (p for p in pods.in_namespace(claim.namespace) if key in _claim_keys(p))
-        for name in self._changed(PersistentVolume):
-            volume = self.before.get(PersistentVolume, name)
-            if volume and (user := volume.spec.claim_ref):
-                key = f"{user.namespace}/{user.name}"
-                yield from (p for p in pods.in_namespace(user.namespace) if key in _claim_keys(p))
-        if drivers := self._changed(CSINode):
-            yield from filter(_claim_keys, pods.on_nodes(set(drivers)))
-        if any(self.before.get(Namespace, name) for name in self._changed(Namespace)):
-            selecting = (key for key, pod in pods.objects().items() if _selects_namespaces(pod))
-            yield from map(pods.__getitem__, selecting)
-        yield from self._with_changed_classes()
+        yield from self._pods_with_changed_storage()
+        if any(self.before.get(Namespace, name) for name in self._changed_keys(Namespace)):
+            # A namespace's labels decide which pods an affinity with a namespaceSelector sees.
+            yield from (
+                pods[key] for key, pod in pods.objects().items() if _selects_namespaces(pod)
+            )
+        yield from self._pods_with_changed_classes()
 
-    def _with_changed_classes(self) -> Iterator[LivePod]:
+    def _pods_with_changed_storage(self) -> Iterator[LivePod]:
+        """Yield the pods whose claim is being deleted, or whose volume or CSINode has changed."""
+        pods = self.world.store.pods
+        for key in self._changed_keys(PersistentVolumeClaim):
+            claim = self.world.snapshot.get(PersistentVolumeClaim, key)
+            if claim is not None and claim.metadata.deletion_timestamp:
+                in_namespace = pods.in_namespace(claim.namespace)
+                yield from (live for live in in_namespace if key in _claim_keys(live))
+        for name in self._changed_keys(PersistentVolume):
+            volume = self.before.get(PersistentVolume, name)
+            if volume and (claim_ref := volume.spec.claim_ref):
+                key = f"{claim_ref.namespace}/{claim_ref.name}"
+                in_namespace = pods.in_namespace(claim_ref.namespace)
+                yield from (live for live in in_namespace if key in _claim_keys(live))
+        if node_names := self._changed_keys(CSINode):
+            yield from (live for live in pods.on_nodes(set(node_names)) if _claim_keys(live))
+
+    def _pods_with_changed_classes(self) -> Iterator[LivePod]:
         """Yield the pods whose PriorityClass or RuntimeClass has changed."""
         pods = self.world.store.pods
-        if classes := {*self._changed(PriorityClass), *self._changed(RuntimeClass)}:
+        if classes := {*self._changed_keys(PriorityClass), *self._changed_keys(RuntimeClass)}:
             for key, pod in pods.objects().items():
                 if {pod.spec.priority_class_name, pod.spec.runtime_class_name} & classes:
                     yield pods[key]
 
-    def _feels_node_change(self, live: LivePod) -> bool:
-        """Return False if its node has only changed labels that neither it nor a volume reads."""
+    def _is_affected_by_node_change(self, live: LivePod) -> bool:
+        """Return whether the change of a pod's node may matter to the pod's replacement.
+
+        It does not if only labels have changed that neither the pod nor a volume can depend on.
+        """
         change = self._node_changes[live.node]
         spec = live.pod.spec
         if change.taints or change.has_other_capacity:
             return True
-        rules = repr((spec.node_selector, spec.affinity, spec.topology_spread_constraints))
+        # Searching the rules' text for a label key is a cheap test, which errs on the safe side.
+        rules_text = repr((spec.node_selector, spec.affinity, spec.topology_spread_constraints))
         has_volume = any(bound_volumes(live.pod, self.world.snapshot))  # it may need any label
-        return has_volume or any(repr(key) in rules for key, _ in change.labels)
+        return has_volume or any(repr(key) in rules_text for key, _ in change.labels)
 
-    def _changed(self, kind: type[Object]) -> list[str]:
+    def _changed_keys(self, kind: type[Object]) -> list[str]:
+        """Return the keys of the objects of one kind that the change creates, alters or deletes."""
         return self.before.changed_keys(kind, self.world.snapshot)
 
     @cached_property
-    def _taken_kinds(self) -> Mapping[str, set[str]]:
-        """For each namespace, the kinds of the objects or keys that the change may take away."""
-        taken: dict[str, set[str]] = {}
+    def _removed_kinds(self) -> Mapping[str, set[str]]:
+        """For each namespace, the kinds of which the change may remove an object or a key.
+
+        These can be "ConfigMap", "Secret" and "ServiceAccount".
+        """
+        kinds_by_namespace: dict[str, set[str]] = {}
         for address, contents in self.world.snapshot.rewritten.items():
             kind, namespace, _ = address
-            # The pods that come after a script are a change of their own, and take nothing away.
+            # When the later pods of a script are checked, `before` has the script's own removals.
             if contents.may_lack_any and contents != self.before.rewritten.get(address):
-                taken.setdefault(namespace, set()).add(kind)
-        for key in (*self._changed(ServiceAccount), *self.world.starts.created_accounts):
+                kinds_by_namespace.setdefault(namespace, set()).add(kind)
+        for key in (*self._changed_keys(ServiceAccount), *self.world.starts.created_accounts):
             if self.world.snapshot.get(ServiceAccount, key) is None:
-                taken.setdefault(key.partition("/")[0], set()).add(ServiceAccount.kind_name)
-        return taken
+                kinds_by_namespace.setdefault(key.partition("/")[0], set()).add(
+                    ServiceAccount.kind_name
+                )
+        return kinds_by_namespace
 
     @cached_property
     def _node_changes(self) -> Mapping[str, _NodeChange]:
         """How each changed node differs. Nodes that have changed alike have equal values."""
         changes = {}
-        for name in self._changed(Node):
+        for name in self._changed_keys(Node):
             old = self.before.get(Node, name)
             new = self.world.snapshot.get(Node, name)
             if old is not None and new is not None and old != new:
@@ -294,9 +349,12 @@ class NextRestarts(Record, dict=True):
 
 
 def _selects_namespaces(pod: Pod) -> bool:
-    both = pod.spec.affinity
-    sides = filter(None, (both.pod_affinity, both.pod_anti_affinity)) if both else ()
-    return any(term.namespace_selector for side in sides for term in side.required)
+    """Return whether a required pod affinity or anti-affinity has a namespaceSelector."""
+    affinity = pod.spec.affinity
+    if not affinity:
+        return False
+    rules = filter(None, (affinity.pod_affinity, affinity.pod_anti_affinity))
+    return any(term.namespace_selector for rule in rules for term in rule.required)
 
 
 def _claim_keys(live: LivePod) -> tuple[str, ...]:
@@ -304,5 +362,11 @@ def _claim_keys(live: LivePod) -> tuple[str, ...]:
 
 
 def weight_of(pods: Sequence[LivePod]) -> tuple[int, int]:
-    """Return how much a workload matters: its priority, and then whether it has volumes."""
-    return (pods[0].view.priority, bool(named_claims(pods[0].pod.spec))) if pods else (0, False)
+    """Return a sort key for how much the workload with these pods matters.
+
+    The key is the first pod's priority, and then whether that pod has volume claims.
+    """
+    if not pods:
+        return 0, False
+    first = pods[0]
+    return first.view.priority, bool(named_claims(first.pod.spec))

@@ -1,6 +1,8 @@
 """Would the next run of each CronJob still start after a change?
 
-A CronJob has no pod for most of the day, so a lower quota or a new taint shows only at night.
+A CronJob has no pod for most of the day, so a lower quota or a new taint may show only at night. A
+"run" is the next Job of a CronJob with its first pod. It is tested in the simulated cluster after
+the change, a `World`. A failure is reported only if the run would have started without the change.
 """
 
 from collections.abc import Callable, Collection, Iterator, Sequence
@@ -57,7 +59,10 @@ class NextRun(NextPod):
     with_new_limits: Collection[Owner] = ()
     """The CronJobs whose history limits the change sets."""
     keeps_all_jobs: bool = False
-    """Whether to assume that no Job is deleted before this run, instead of all that may be."""
+    """Whether to assume that no Job is deleted before this run.
+
+    Otherwise, every Job that may be deleted by then is assumed to be.
+    """
 
     @cached_property
     def source(self) -> Object:
@@ -70,7 +75,11 @@ class NextRun(NextPod):
 
     @cached_property
     def gone(self) -> Collection[str]:
-        """The pods of its earlier runs, and those of the Jobs that the change has started."""
+        """The keys of the pods that will have finished by the next run.
+
+        They are the pods of the CronJob's earlier runs, and of the Jobs that the change has
+        started.
+        """
         world = self.world
         earlier_runs = map(Owner.of, jobs_of(self.cron_job, world.snapshot))
         workloads = filter(None, map(world.store.workloads.get, world.new_workloads))
@@ -83,10 +92,12 @@ class NextRun(NextPod):
 
     @cached_property
     def lack(self) -> StartObstacle | None:
+        """A ConfigMap, Secret or key that the change takes from the pod; None if there is none."""
         return worst_lack(self.cron_job, self.world.snapshot)
 
     @cached_property
     def _deleted_jobs(self) -> list[Workload]:
+        """The Jobs of the namespace that are assumed to be deleted before this run."""
         if self.keeps_all_jobs:
             return []
         jobs = jobs_in(self.world, self.cron_job.namespace)
@@ -94,7 +105,7 @@ class NextRun(NextPod):
 
     @cached_property
     def deleted(self) -> Collection[str]:
-        """The pods that have ended by then, and whose Jobs are deleted."""
+        """The keys of the pods that will have finished, and been deleted with their Jobs."""
         store = self.world.store
         pods = (live for job in self._deleted_jobs for live in store.pods_of(Owner.of(job)))
         return {live.key for live in pods if live.terminal or live.key in self.gone}
@@ -109,9 +120,9 @@ class NextRun(NextPod):
         existing = len(jobs_in(self.world, namespace)) - len(self._deleted_jobs)
         if self.keeps_all_jobs:
             # A quota also counts the Jobs that the input lacks.
-            first = self.world.initial.snapshot
+            initial = self.world.initial.snapshot
             reported = max(to_whole_units(quota.status.used.get(JOBS, 0)) for quota in quotas)
-            existing += max(0, reported - len(first.in_namespace(Job, namespace)))
+            existing += max(0, reported - len(initial.in_namespace(Job, namespace)))
         return job_refusal(quotas, existing)
 
     @property
@@ -132,15 +143,15 @@ def next_run_in(world: World, plane: ControlPlane, cron_job: CronJob) -> NextRun
 def lacked_room_before(target: Target, before: Snapshot, plane: ControlPlane) -> bool:
     """Return whether `target` is the run of a CronJob that had no room before the change either.
 
-    That is no excuse if the change makes its pod larger, or changes where it may run.
+    Room means quota, or free resources on a node. The result is False if the change alters more of
+    the pod than its images, since it may then be to blame.
     """
     name = target.shown
     stored = before.get(CronJob, f"{name.namespace}/{name.name}")
     if name.kind != CronJob.kind_name or stored is None or stored.spec.suspend:
         return False
-    old_job, new_job = (
-        apply_defaults(job, plane.server) for job in (stored.next_run(), target.item)
-    )
+    old_job = apply_defaults(stored.next_run(), plane.server)
+    new_job = apply_defaults(target.item, plane.server)
     if not changes_only_images(replace(target, item=new_job, before=old_job)):
         return False
     old_run = next_run_in(World(plane, before, Timing()), plane, stored)
@@ -151,13 +162,14 @@ def lacked_room_before(target: Target, before: Snapshot, plane: ControlPlane) ->
 
 
 class NextRuns(Record, dict=True):
-    """The next runs of the CronJobs that a change may affect.
+    """Tests the next runs of the CronJobs that a change may affect.
 
-    The pods of a CronJob that the change writes are simulated with its other new pods. Of such a
-    run, only the creation of the Job is tested here.
+    If the change writes a CronJob, its pods are simulated elsewhere, with the other new pods. Of
+    such a run, only the creation of the Job is tested here.
     """
 
     world: World
+    """The cluster after the change."""
     plane: ControlPlane
     before: Snapshot
     targets: Sequence[Target]
@@ -172,11 +184,11 @@ class NextRuns(Record, dict=True):
         failing = {}
         for run in self._unchanged_runs:
             stop_if_out_of_work()
-            earlier = self._earlier(run) if run.fails else None
+            earlier = self._run_before_change(run) if run.fails else None
             if run.fails and not (earlier and earlier.fails):
                 failing[ObjectName.of(run.cron_job)] = run
         for run in self._written_runs:
-            earlier = self._earlier(run) if run.job_refusal else None
+            earlier = self._run_before_change(run) if run.job_refusal else None
             if run.job_refusal and not (earlier and earlier.job_refusal):
                 failing[ObjectName.of(run.cron_job)] = run
         return failing
@@ -188,13 +200,13 @@ class NextRuns(Record, dict=True):
         return [name for name in refused if name not in self.failing]
 
     def doubts(self) -> Iterator[Doubt]:
-        """Yield the runs for which the change leaves quota only if other Jobs are deleted first."""
+        """Yield a doubt for each run that now fits its quota only after other Jobs are deleted."""
         for run in (*self._unchanged_runs, *self._written_runs):
             name = ObjectName.of(run.cron_job)
-            if name in self.failing or (refusal := _refusal_beside_all_jobs(run)) is None:
+            if name in self.failing or (refusal := _refusal_if_jobs_stay(run)) is None:
                 continue
-            earlier = self._earlier(run)
-            if earlier is None or not (earlier.fails or _refusal_beside_all_jobs(earlier)):
+            earlier = self._run_before_change(run)
+            if earlier is None or not (earlier.fails or _refusal_if_jobs_stay(earlier)):
                 message = (
                     f"the next Job of {name} starts only if other Jobs are deleted first: "
                     f"{refusal.clause}"
@@ -202,15 +214,16 @@ class NextRuns(Record, dict=True):
                 code = DoubtCode.MAY_BE_REFUSED
                 yield Doubt(message, is_about_outcome=False, code=code, objects=(name,))
 
-    def _earlier(self, run: NextRun) -> NextRun | None:
+    def _run_before_change(self, run: NextRun) -> NextRun | None:
         """Return the same run without the change; None if there would have been no run."""
         stored = self.before.get(CronJob, key_of(run.cron_job))
         if stored is None or stored.spec.suspend:
             return None
-        return next_run_in(self._first_world, self.plane, stored)
+        return next_run_in(self._world_before_change, self.plane, stored)
 
     @cached_property
     def _unchanged_runs(self) -> list[NextRun]:
+        """The runs of the CronJobs that the change does not alter, but may affect."""
         cron_jobs = self._affected_cron_jobs()
         if cron_jobs and self.rolled_out and self._needs_more_room:
             return self._runs_of(cron_jobs, self.rolled_out())
@@ -218,7 +231,7 @@ class NextRuns(Record, dict=True):
 
     @cached_property
     def _written_runs(self) -> list[NextRun]:
-        """The runs of the other written CronJobs, in the namespaces that have a quota."""
+        """The runs of the CronJobs that the change writes, in the namespaces that have a quota."""
         last_versions = {write.name: write.new for write in self.writes if not write.refusals}
         written = Snapshot().with_objects(filter(None, last_versions.values()))
         tested = {ObjectName.of(run.cron_job) for run in self._unchanged_runs}
@@ -234,10 +247,13 @@ class NextRuns(Record, dict=True):
         if not cron_jobs:
             return []
         scale_ups = ScaleUps(world)
-        with_new_limits = {Owner.of(w.item) for w in self.writes if _sets_history_limit(w)}
+        with_new_limits = {
+            Owner.of(write.item) for write in self.writes if _sets_history_limit(write)
+        }
         return [NextRun(world, self.plane, scale_ups, item, with_new_limits) for item in cron_jobs]
 
     def _affected_cron_jobs(self) -> list[CronJob]:
+        """Return the unchanged CronJobs that are not suspended, and that the change may affect."""
         written = {target.shown for target in self.targets}
         unchanged = []
         for key, cron_job in sorted(self.world.snapshot.all(CronJob).items()):
@@ -247,6 +263,7 @@ class NextRuns(Record, dict=True):
                 unchanged.append(cron_job)
         if not unchanged or self._affects_all_namespaces:
             return unchanged
+        # `rewritten` has the ConfigMaps and Secrets that the change writes or deletes.
         namespaces = {namespace for _, namespace, _ in self.world.snapshot.rewritten}
         for kind in _KINDS_OF_NAMESPACE:
             namespaces.update(key.partition("/")[0] for key in self._changed_keys(kind))
@@ -267,7 +284,8 @@ class NextRuns(Record, dict=True):
     def _needs_more_room(self) -> bool:
         """Whether the change adds long-running pods, or may make them larger or move them.
 
-        A restart or a new image may also move pods, but so does every day in the cluster.
+        A restart or a new image may move pods too. That does not count, as pods move every day
+        anyway.
         """
         for target in self.targets:
             if target.change == SAME or runs_to_completion(target.item):
@@ -280,22 +298,23 @@ class NextRuns(Record, dict=True):
         return self.before.changed_keys(kind, self.world.snapshot)
 
     @cached_property
-    def _first_world(self) -> World:
+    def _world_before_change(self) -> World:
         return World(self.plane, self.before, self.world.timing)
 
 
 def _sets_history_limit(write: Write) -> bool:
+    """Return whether a write changes how many finished Jobs a CronJob keeps."""
     if write.new is None or not runs_on_schedule(write.new):
         return False
     return any(change.path[-1].endswith("JobsHistoryLimit") for change in write.changes)
 
 
-def _refusal_beside_all_jobs(run: NextRun) -> QuotaRefusal | None:
-    """Return the quota that stops a run only while Jobs exist that may be deleted before it."""
+def _refusal_if_jobs_stay(run: NextRun) -> QuotaRefusal | None:
+    """Return the quota's refusal that a run gets only if no Job is deleted before it; else None."""
     if not run.world.snapshot.in_namespace(ResourceQuota, run.cron_job.namespace):
         return None
-    crowded = replace(run, keeps_all_jobs=True)
+    run_with_all_jobs = replace(run, keeps_all_jobs=True)
     if run.any_refusal:
         return None
-    refusal = crowded.any_refusal
+    refusal = run_with_all_jobs.any_refusal
     return refusal if isinstance(refusal, QuotaRefusal) else None

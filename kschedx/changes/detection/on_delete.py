@@ -24,7 +24,10 @@ from kschedx.replay.simulate.simulation import Simulation
 
 
 class ReplaceOldPods(Step):
-    """Delete the outdated pods of workloads with OnDelete, each once the one before is Ready."""
+    """A simulation step that deletes the outdated pods of workloads with the strategy OnDelete.
+
+    Each pod is deleted once the replacement of the previous one is Ready.
+    """
 
     owners: tuple[Owner, ...]
 
@@ -36,29 +39,33 @@ class ReplaceOldPods(Step):
 
 
 class OnDeleteReplacements(Record, dict=True):
-    """The replacement of all old pods, after one simulated change."""
+    """Simulates the replacement of all outdated pods of OnDelete workloads after a change."""
 
     run: Simulated
+    """The simulation of the change itself."""
     targets: Sequence[Target]
     """The workloads that the change writes."""
 
     @cached_property
     def owners(self) -> tuple[Owner, ...]:
-        """The workloads that end with all their pods, but with a template that none has."""
-        waiting = (t.owner for t in self.targets if waits_for_deletion(t.item, t.before))
-        effects = map(self.run.result.reader.effect, waiting)
+        """The OnDelete workloads that get a new template, and keep all their Ready pods."""
+        waiting = (
+            target for target in self.targets if waits_for_deletion(target.item, target.before)
+        )
+        effects = map(self.run.result.reader.effect, (target.owner for target in waiting))
         return tuple(effect.owner for effect in effects if effect.after.min >= effect.expected > 0)
 
     @cached_property
     def result(self) -> Result:
         """The simulation of the change, followed by the replacements."""
-        # Further steps change a simulation, so the one that the verdict rests on is run again.
-        again = self.run.scenario.simulate(self.run.world.choices.repeat())
-        return again.result.continue_with(ReplaceOldPods(self.owners))
+        # Further steps modify a simulation, and the verdict still needs `run`. So repeat it, with
+        # the same order of events, and continue the copy.
+        repeated = self.run.scenario.simulate(self.run.world.choices.repeat())
+        return repeated.result.continue_with(ReplaceOldPods(self.owners))
 
     @cached_property
     def failing(self) -> list[Owner]:
-        """The workloads that get stuck, and would not without the change."""
+        """The workloads whose replacement gets stuck for certain, and only after the change."""
         stuck = (owner for owner in self.owners if not self._rollout_of(owner).succeeds)
         return [
             owner
@@ -89,6 +96,7 @@ class OnDeleteReplacements(Record, dict=True):
         return replace(why_missing(world, owner), symptom=symptom)
 
     def _rollout_of(self, owner: Owner) -> SimulatedRollout:
+        """Return the simulated replacement of one workload's pods, seen as a rollout."""
         item = self.result.world.store.workloads[owner]
         assert isinstance(item, Rollable)
         scenario = self.run.scenario

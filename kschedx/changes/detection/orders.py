@@ -1,4 +1,10 @@
-"""Simulates a scenario in several orders of events, and fills a `ChangeResult`."""
+"""Simulates a change in several orders of events, and collects the facts in a `ChangeResult`.
+
+Kubernetes leaves the order of many events open, such as which of two pods is scheduled first. A
+rollout may therefore complete in one order and get stuck in another. A "run" is the simulation of
+one order. Its "effects" say how many Ready pods each workload keeps, and become ranges over all
+runs. Runs take long in a large cluster, so this module also decides how many are worth trying.
+"""
 
 from __future__ import annotations
 
@@ -33,17 +39,20 @@ if TYPE_CHECKING:
 
 
 _ORDERS_IF_LARGE: Final = 2
-"""The least and the most favourable order."""
+"""The number of orders in a large cluster: the least and the most favourable one."""
 
 
 _SHARE_OF_ORDERS: Final = 0.8
-"""The orders of events leave some of the work to the variants that are tried after them."""
+"""The part of the computing budget for orders of events. The rest is for later simulations."""
 
 
 def simulate_orders(
     scenario: Scenario, options: AssessmentOptions, detect: Detector
 ) -> ChangeResult:
-    """Simulate a change in several orders of events, and analyse its rollouts and drains."""
+    """Simulate a change in several orders of events, and analyse its rollouts and its drain.
+
+    `detect` is the function with which the result later finds its risks and doubts.
+    """
     share = _SHARE_OF_ORDERS * share_for(len(scenario.snapshot.all(Node)))
     explored = explore(
         scenario.simulate, options.order, share=share, runs_after=_orders_worth_trying
@@ -51,24 +60,28 @@ def simulate_orders(
     runs = [explored.worst, *(run for run in explored.all_runs if run is not explored.worst)]
     rollouts = _analyse_rollouts(runs, options)
     drain = _analyse_drain(runs)
-    runs = _with_variants(runs, [*filter(None, [drain]), *rollouts])
+    runs = _deciding_runs(runs, [*filter(None, [drain]), *rollouts])
     samples = options.samples and options.order == "both"
-    effects, is_one_of_many = _effects(runs, samples=samples)
+    effects, is_one_of_many = _effects_over_orders(runs, samples=samples)
     search = Search(explored.runs, explored.complete, max(MAX_RUNS, explored.runs))
     result = ChangeResult(options, detect, runs, effects, rollouts, drain, search, is_one_of_many)
     if samples and (worse := with_other_times(runs[0], effects)):
-        result = replace(result, runs=[*runs, worse[0]], effects=worse[1], depends_on_times=True)
+        worse_run, worse_effects = worse
+        result = replace(
+            result, runs=[*runs, worse_run], effects=worse_effects, depends_on_times=True
+        )
     return with_writes(result)
 
 
 def with_writes(result: ChangeResult) -> ChangeResult:
-    """Add the commands of the worst run, and the workloads that it has written."""
+    """Return `result` with the workloads that its worst run writes, and a script's commands."""
     world = result.world
     if result.looks_ahead:
-        items = filter(None, map(world.store.workloads.get, sorted(world.subjects)))
-        targets = [Target.of(e, world.initial.store.workloads.get(Owner.of(e))) for e in items]
-        found = start_obstacles(targets, world, before_pods_start=False)
-        obstacles = tuple(new_start_obstacles(targets, found, as_it_stands=False))
+        written = filter(None, map(world.store.workloads.get, sorted(world.subjects)))
+        old_workloads = world.initial.store.workloads
+        targets = [Target.of(item, old_workloads.get(Owner.of(item))) for item in written]
+        all_obstacles = start_obstacles(targets, world, before_pods_start=False)
+        obstacles = tuple(new_start_obstacles(targets, all_obstacles, as_it_stands=False))
         result = replace(result, targets=targets, start_obstacles=obstacles)
     if (script := as_script_run(result.worst)) is None:
         return result
@@ -84,16 +97,17 @@ def with_writes(result: ChangeResult) -> ChangeResult:
 
 
 def _orders_worth_trying(first: Simulated) -> int:
-    """Return how many orders of events to simulate. In a large cluster, each takes long."""
+    """Return how many orders of events to simulate, judging by the `first` run."""
     if _is_large_drain(first) or exceeds_any_cluster(first.world):
         return 1
     if rollouts_in(first):
         return MAX_RUNS
     if not _is_in_large_cluster(first):
-        is_plain = isinstance(first, SimulatedFailure) and not pods_compete(first.world)
-        return 1 if is_plain else MAX_RUNS
-    is_certain = isinstance(first, SimulatedFailure) and first.fails_in_any_order
-    return 1 if is_certain or not pods_compete(first.world) else _ORDERS_IF_LARGE
+        is_simple_failure = isinstance(first, SimulatedFailure) and not pods_compete(first.world)
+        return 1 if is_simple_failure else MAX_RUNS
+    # In a large cluster each order takes long, so a second one is tried only if it can matter.
+    always_fails = isinstance(first, SimulatedFailure) and first.fails_in_any_order
+    return 1 if always_fails or not pods_compete(first.world) else _ORDERS_IF_LARGE
 
 
 def _is_in_large_cluster(run: Simulated) -> bool:
@@ -113,15 +127,19 @@ def _analyse_rollouts(
         return []
     from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
 
-    new_pods = (
+    with_arriving_pods = (
         options.new_pods and options.order != "best" and len(owners) <= MAX_ROLLOUTS_WITH_ARRIVALS
     )
-    found = []
+    analyses = []
     for owner in owners:
-        own = [rollouts_in(run)[owner] for run in runs if owner in rollouts_in(run)]
+        rollout_runs = [rollouts_in(run)[owner] for run in runs if owner in rollouts_in(run)]
         dip = options.dips.get(owner)
-        found.append(RolloutAnalysis.of(own, options.order, with_new_pods=new_pods, dip=dip))
-    return sorted(found, key=lambda each: list(RolloutOutcome).index(each.outcome))
+        analyses.append(
+            RolloutAnalysis.of(
+                rollout_runs, options.order, with_new_pods=with_arriving_pods, dip=dip
+            )
+        )
+    return sorted(analyses, key=lambda analysis: list(RolloutOutcome).index(analysis.outcome))
 
 
 def _analyse_drain(runs: Sequence[Simulated]) -> DrainAnalysis | None:
@@ -132,21 +150,32 @@ def _analyse_drain(runs: Sequence[Simulated]) -> DrainAnalysis | None:
     return DrainAnalysis.of(list(filter(None, map(drain_in, runs))))
 
 
-def _with_variants(
-    runs: list[Simulated], parts: Sequence[RolloutAnalysis | DrainAnalysis]
+def _deciding_runs(
+    runs: list[Simulated], analyses: Sequence[RolloutAnalysis | DrainAnalysis]
 ) -> list[Simulated]:
-    """Return the runs that count, the worst first. An analysis may have found a worse one."""
-    views = [view for run in runs for view in (drain_in(run), *rollouts_in(run).values()) if view]
-    for part in parts:
-        if all(part.worst.world is not view.world for view in views):
-            has_both_ends = part.best.succeeds != part.worst.succeeds
-            variants = (part.worst, part.best) if has_both_ends else (part.worst,)
-            return [each.scenario.whole(each) for each in variants]
+    """Return the runs on which the verdict rests, the worst first.
+
+    Usually these are `runs`. But the analysis of a rollout or a drain simulates further variants.
+    If one of those is its worst case, that variant replaces `runs`, together with the best case if
+    that ends differently.
+    """
+    parts = [part for run in runs for part in (drain_in(run), *rollouts_in(run).values()) if part]
+    for analysis in analyses:
+        if all(analysis.worst.world is not part.world for part in parts):
+            variants = [analysis.worst]
+            if analysis.best.succeeds != analysis.worst.succeeds:
+                variants.append(analysis.best)
+            return [variant.scenario.whole(variant) for variant in variants]
     return runs
 
 
-def _effects(runs: list[Simulated], *, samples: bool) -> tuple[tuple[Effect, ...], bool]:
-    """Return the effects as ranges, and whether more orders would be needed. Adds to `runs`."""
+def _effects_over_orders(
+    runs: list[Simulated], *, samples: bool
+) -> tuple[tuple[Effect, ...], bool]:
+    """Return the effects as ranges, and whether untried orders of events may have other effects.
+
+    With `samples`, further orders may be simulated. Their runs are appended to `runs`.
+    """
     first = runs[0]
     if not (samples and first.world.settled):
         return first.effects, False
@@ -155,44 +184,51 @@ def _effects(runs: list[Simulated], *, samples: bool) -> tuple[tuple[Effect, ...
     is_costly = _is_in_large_cluster(first) or isinstance(first, SimulatedFailure)
     if is_costly and may_vary(first.effects) and not pods_compete(first.world):
         return combine_across_orders([run.effects for run in runs]), False
-    endings = {run.succeeds for run in runs}
+    known_endings = {run.succeeds for run in runs}
     is_analysed = bool(rollouts_in(first) or drain_in(first))
 
     def sample(choices: Choices) -> tuple[Effect, ...] | None:
         run = first.scenario.simulate(choices)
-        if not run.world.settled or (is_analysed and run.succeeds not in endings):
+        # A run with a new ending would contradict the finished analysis of the rollout or drain.
+        if not run.world.settled or (is_analysed and run.succeeds not in known_endings):
             return None
         runs.append(run)
         return run.effects
 
-    sampled = sample_effects(
-        [run.effects for run in runs if run.world.settled], sample, first.result
-    )
+    known_effects = [run.effects for run in runs if run.world.settled]
+    sampled = sample_effects(known_effects, sample, first.result)
     return sampled.effects, sampled.is_one_of_many
 
 
 def pods_compete(world: World) -> bool:
-    """Return whether a pod preempts, or a new pod has taken or could take another's only place."""
-    new: dict[str, LivePod] = {}
+    """Return whether the order in which pods are scheduled may have mattered in a simulation.
+
+    That is so if a pod preempts, or if a new pod has taken or could take another's only place.
+    """
+    new_pods: dict[str, LivePod] = {}
     for event in world.events[world.events_at_start :]:
         if event.code == "preempts":
             return True
         if event.code == "created" and not is_one_per_node(event.pod.pod):
-            new[event.pod.key] = event.pod
-    placed = filter(None, map(world.store.pods.get, new))
-    nodes = {live.key: node for live in placed if (node := world.cache.node(live.node))}
+            new_pods[event.pod.key] = event.pod
+    remaining = filter(None, map(world.store.pods.get, new_pods))
+    node_by_pod = {live.key: node for live in remaining if (node := world.cache.node(live.node))}
 
     def has_rival(live: LivePod) -> bool:
-        if live.key not in nodes:
-            return any(may_run_on(live.view, node) for node in nodes.values())
-        if nodes[live.key].name in world.scaled_up:
+        if live.key not in node_by_pod:
+            # The pod has no node, and another new pod may have taken its place.
+            return any(may_run_on(live.view, node) for node in node_by_pod.values())
+        its_node = node_by_pod[live.key]
+        if its_node.name in world.scaled_up:
             return world.scale_up_varies
-        others = (other for other in new.values() if other is not live)
-        if not any(may_run_on(other.view, nodes[live.key]) for other in others):
+        others = (other for other in new_pods.values() if other is not live)
+        if not any(may_run_on(other.view, its_node) for other in others):
             return False
-        problem = live.view, world.cluster, world.scheduler
-        # The first stops at the first node that fits, but not every scheduler can do that.
-        return not (find_ample_node(*problem, others=0) or find_fitting_node(*problem))
+        # Another pod could have taken the node. That matters only if no node has room left.
+        # `find_ample_node` stops at the first node that fits, but not every scheduler supports it.
+        arguments = (live.view, world.cluster, world.scheduler)
+        return not (find_ample_node(*arguments, others=0) or find_fitting_node(*arguments))
 
-    one_of_each = {live.owner if live.ordinal is None else key: live for key, live in new.items()}
-    return any(map(has_rival, one_of_each.values()))
+    # The replicas of a controller are alike, so one is enough. Pods with an ordinal may differ.
+    examples = {live.owner if live.ordinal is None else key: live for key, live in new_pods.items()}
+    return any(map(has_rival, examples.values()))

@@ -1,4 +1,10 @@
-"""Tests whether a change is harmless only because of the times that pods are assumed to take."""
+"""Tests whether a change is harmless only because of the times that pods are assumed to take.
+
+For example, a drain may cause no outage only because one replica is Ready again before the next one
+stops. Such a change is simulated once more, with pods that stop at once and take twice as long to
+start. An `Effect` says how many Ready pods one workload keeps. It "is serious" if the workload ends
+with fewer pods, has an outage, or violates its disruption budget.
+"""
 
 from typing import Final
 
@@ -10,27 +16,37 @@ from kschedx.replay.simulate.scenario import Simulated
 OTHER_TIMES: Final = Row(
     Label.UNSURE, "that happens if pods stop at once, and take twice as long to start as assumed"
 )
+"""The row for an answer whose risk appears only in that second simulation."""
 
 
 def with_other_times(run: Simulated, effects: Effects) -> tuple[Simulated, Effects] | None:
-    """Return a run with slower starts and quicker stops, and all effects, if it harms more."""
+    """Simulate `run` again with slower starts and quicker stops, if the times may matter.
+
+    Return the new simulation, and `effects` updated with its harm. Return None if it does no new
+    serious harm, or is not needed.
+    """
     if not (run.succeeds and any(map(_has_recovered_in_time, effects))):
         return None
-    if any(each.is_short or (each.is_serious and each.before > 1) for each in effects):
+    if any(effect.is_short or (effect.is_serious and effect.before > 1) for effect in effects):
         return None  # the change is unsafe already
     if (scenario := run.scenario.with_other_times()) is None:
         return None
-    other = scenario.simulate()
-    known = {each.owner: each for each in effects}
-    worse = {
-        each.owner: combine_across_orders([[known[each.owner]], [each]])[0]
-        for each in (other.effects if other.succeeds else ())
-        if each.is_serious and each.owner in known and not known[each.owner].is_serious
-    }
-    return (other, worst_first((known | worse).values())) if worse else None
+    other_run = scenario.simulate()
+    if not other_run.succeeds:
+        return None
+    known = {effect.owner: effect for effect in effects}
+    worse = {}
+    for effect in other_run.effects:
+        if effect.is_serious and effect.owner in known and not known[effect.owner].is_serious:
+            worse[effect.owner] = combine_across_orders([[known[effect.owner]], [effect]])[0]
+    if not worse:
+        return None
+    return other_run, worst_first((known | worse).values())
 
 
 def _has_recovered_in_time(effect: Effect) -> bool:
-    """Return whether a pod was replaced before the next one was stopped from outside."""
-    one_by_one = effect.evicted.max > effect.before - effect.lowest.min
-    return bool(effect.disruptions) and not effect.is_serious and (one_by_one or effect.is_subject)
+    """Return whether a workload may have escaped harm only because its pods came back in time."""
+    # More pods were stopped than were ever missing at once, so some were replaced in between.
+    replaced_in_between = effect.evicted.max > effect.before - effect.lowest.min
+    is_disrupted_harmlessly = bool(effect.disruptions) and not effect.is_serious
+    return is_disrupted_harmlessly and (replaced_in_between or effect.is_subject)

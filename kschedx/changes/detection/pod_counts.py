@@ -1,4 +1,4 @@
-"""The clauses that count the pods of a workload in the manifests."""
+"""Formats the phrases that say how many pods of a workload have a problem, such as "2 of 5"."""
 
 from kschedx.base.words import inflect
 from kschedx.model.cluster.references import ObjectName
@@ -10,7 +10,10 @@ def part_of(count: int, total: int, noun: str) -> str:
 
 
 def pods_would_not(count: int, total: int, name: ObjectName, verb: str, noun: str = "pod") -> str:
-    """Format a clause such as "2 of the 5 pods of Deployment prod/web would not start"."""
+    """Format a clause such as "2 of the 5 pods of Deployment prod/web would not start".
+
+    `name` is the workload or the bare pod, and `count` of its `total` pods would not do `verb`.
+    """
     if name.kind == "Pod":
         return f"{name} would not {verb}"
     if total == 1:

@@ -1,4 +1,9 @@
-"""Whether the pods fit that a script newly allows an autoscaler to add."""
+"""If a script raises the maxReplicas of a HorizontalPodAutoscaler, would that many pods fit?
+
+The verdict does not say, because the change itself need not add any pod. So the workload is scaled
+to the new maximum in a second simulation. The answer gets a sentence such as "At the new maximum,
+20 pods of Deployment shop/web would fit, with 2 new nodes."
+"""
 
 from collections.abc import Iterator
 from typing import Final
@@ -16,47 +21,58 @@ from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.simulate.change import Apply
 
 _MAX_PODS: Final = 200
-"""A sentence is not worth the simulation of more new pods."""
+"""Maximum number of added pods to simulate. One sentence is not worth a longer simulation."""
 
 
 def at_raised_maximum(result: ChangeResult, run: SimulatedScript) -> str:
-    """Return a sentence on all such workloads at their maximum at once; empty if there is none.
+    """Return a sentence on whether all workloads with a raised maximum could reach it at once.
 
-    That is no risk, as the load may never ask for so many pods.
+    The result is empty if no maximum is raised, or if the change has a risk or a doubt. Pods that
+    do not fit are not reported as a risk, as the load may never ask for so many.
     """
-    wanted = {Owner.of(item): item for item in _at_maximum(result)}
+    wanted = {Owner.of(item): item for item in _workloads_at_new_maximum(result)}
     if not wanted or result.assessment.issues:
         return ""
     limit = f"the new {inflect(len(wanted), 'maximum', 'maximums')}"
-    unknown = f"Whether the pods fit at {limit} is not checked."
-    now = run.world.store.workloads
-    if sum(item.replicas - now[owner].replicas for owner, item in wanted.items()) > _MAX_PODS:
-        return unknown
-    steps = *run.scenario.later, Apply(tuple(wanted.values())), SettleNewPods()
-    full = replace(run.scenario, later=steps).simulate()
-    if full.world.not_checked or not full.world.settled:
-        return unknown
-    ready = {owner: full.result.reader.effect(owner).after.min for owner in wanted}
-    if short := [owner for owner, item in wanted.items() if ready[owner] < item.replicas]:
-        counts = [f"{o} would get only {ready[o]} of {wanted[o].replicas} pods" for o in short]
-        return f"At {limit}, {join_few_names(counts)}."
+    not_checked = f"Whether the pods fit at {limit} is not checked."
+    current = run.world.store.workloads
+    added_pods = sum(item.replicas - current[owner].replicas for owner, item in wanted.items())
+    if added_pods > _MAX_PODS:
+        return not_checked
+    steps = (*run.scenario.later, Apply(tuple(wanted.values())), SettleNewPods())
+    scaled = replace(run.scenario, later=steps).simulate()
+    world = scaled.world
+    if world.not_checked or not world.settled:
+        return not_checked
+    ready = {owner: scaled.result.reader.effect(owner).after.min for owner in wanted}
+    shortfalls = [
+        f"{owner} would get only {ready[owner]} of {item.replicas} pods"
+        for owner, item in wanted.items()
+        if ready[owner] < item.replicas
+    ]
+    if shortfalls:
+        return f"At {limit}, {join_few_names(shortfalls)}."
     pods = join_few_names([f"{item.replicas} pods of {owner}" for owner, item in wanted.items()])
     condition = ""
-    if any(event.code == "preempts" for event in full.world.events[full.world.events_at_start :]):
+    if any(event.code == "preempts" for event in world.events[world.events_at_start :]):
         condition = ", but other pods would be preempted"
-    elif added := len(full.world.scaled_up):
-        condition = f", with {format_count(added, 'new node')}"
+    elif added_nodes := len(world.scaled_up):
+        condition = f", with {format_count(added_nodes, 'new node')}"
     return f"At {limit}, {pods} would fit{condition}."
 
 
-def _at_maximum(result: ChangeResult) -> Iterator[Scalable]:
-    kind = HorizontalPodAutoscaler
+def _workloads_at_new_maximum(result: ChangeResult) -> Iterator[Scalable]:
+    """Yield the workloads whose autoscaler gets a higher maximum, scaled to that maximum."""
     world = result.world
-    for key in (key_of(write.new) for write in result.writes if isinstance(write.new, kind)):
-        old = result.before.get(kind, key)
-        new = world.snapshot.get(kind, key)
+    for write in result.writes:
+        if not isinstance(write.new, HorizontalPodAutoscaler):
+            continue
+        key = key_of(write.new)
+        old = result.before.get(HorizontalPodAutoscaler, key)
+        new = world.snapshot.get(HorizontalPodAutoscaler, key)
         if old and new and old.maximum < new.maximum:
             target = new.spec.scale_target_ref
             item = world.store.workloads.get(Owner(scaled_kind(target), new.namespace, target.name))
+            # An autoscaler leaves a workload alone that is scaled to zero.
             if isinstance(item, Scalable) and 0 < item.replicas < new.maximum:
                 yield item.with_replicas(new.maximum)

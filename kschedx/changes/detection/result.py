@@ -1,4 +1,13 @@
-"""ChangeResult: what the simulation of any change has shown. The detectors read only this."""
+"""`ChangeResult`: all that the simulation of a change has shown, whichever command asked for it.
+
+A change is a rollout, a drain, a failure of nodes, a script or a set of manifests. The "detectors"
+read only this class, and yield the change's "issues": risks, such as an outage, and doubts about
+what could not be checked. `assessment` turns those into the verdict.
+
+Kubernetes leaves the order of many events open, so a change is simulated in several "runs". An
+`Effect` says how many Ready pods one workload keeps. To "look ahead" is to test what would follow
+the change, such as the next restart of a pod.
+"""
 
 from __future__ import annotations
 
@@ -37,63 +46,71 @@ if TYPE_CHECKING:
 
 
 class AssessmentOptions(Record):
-    """How much an assessment simulates."""
+    """What to simulate and test for a change, and facts about it that its scenario lacks."""
 
     order: str = "both"
     """Which order of events to simulate: the "worst" case, the "best" case or "both"."""
     samples: bool = True
-    """Whether to try further orders of events and times, which only widen the effects."""
+    """Whether to try further orders of events and timings, which widen the effects' ranges."""
     new_pods: bool = True
-    """Whether to try if a pod that is created during a rollout could block it."""
+    """Whether to test if another pod that arrives during a rollout could block it."""
     undo: bool = True
     """Whether to simulate the rollback of a stuck rollout."""
     looks_ahead: bool = True
     """Whether to test the next restart, rollout and drain."""
     dips: Mapping[Owner, int] = field(default_factory=dict)
-    """The replicas that an apply leaves a workload, until its autoscaler raises them again."""
+    """For workloads that an apply shrinks until their autoscaler acts, the replicas meanwhile."""
     before: Snapshot | None = None
     """The cluster before the change, if the scenario begins with a part of it applied."""
     writes: Sequence[Write] = ()
-    """The writes and deletions of that part."""
+    """The writes and deletions that are applied before the scenario begins."""
     pruned_by: Mapping[ObjectName, DeployTool] = field(default_factory=dict)
     """The tool that deletes each object which the manifests no longer have."""
     autoscaled: Sequence[Target] = ()
-    """The workloads of which an apply has worked out what their autoscalers do."""
+    """The written workloads for which the reaction of their autoscalers is known already."""
     explains: int = 3
-    """The number of losses whose causes are found. Each takes a replay."""
+    """For how many workloads that lose pods the cause is found. Each replays the scheduler."""
     as_it_stands: bool = False
-    """Whether to report also what is wrong with a written object before the change."""
+    """Whether to also report the problems that a written object had before the change."""
     suspected: Collection[ObjectName] = ()
-    """The workloads whose budgets are tested although nothing changes.
+    """The workloads whose disruption budgets are tested although the workloads do not change.
 
-    In an assumed cluster, their next rollouts are tested too.
+    In the cluster that `check --no-cluster` invents, their next rollouts are tested too.
     """
     tests_possible_rollouts: bool = True
-    """Whether manifests that seem unchanged may start a rollout."""
+    """Whether to test the rollouts that manifests may start although they seem unchanged."""
     node_loss: bool = False
     """Whether to test if the written workloads could lose any one node."""
 
 
 class ChangeResult(Record, dict=True):
-    """The facts about a simulated change. Those that a change does not have are empty."""
+    """The facts about a simulated change. Facts that do not apply to the change are empty."""
 
     options: AssessmentOptions
     detect: Detector
     """The function that runs all detectors."""
     runs: Sequence[Simulated]
+    """The simulations of the change, one for each order of events."""
     effects: tuple[Effect, ...]
-    """The effects over all runs."""
+    """The Ready pods of each workload that the change touches, as ranges over all runs."""
     rollouts: Sequence[RolloutAnalysis] = ()
+    """The analysis of each rollout, the one with the worst outcome first."""
     drain: DrainAnalysis | None = None
     search: Search = Search(1, complete=False, bound=1)
+    """How many of the possible orders of events were simulated."""
     is_one_of_many: bool = False
+    """Whether orders of events that were not simulated may affect other pods."""
     depends_on_times: bool = False
     """Whether a risk shows only if pods start more slowly and stop sooner than assumed."""
     commands: Sequence[CommandResult] = ()
+    """The results of a script's commands, in the worst run."""
     flow: str = ""
     """Sentences on what bash does after a command has failed."""
     targets: Sequence[Target] = ()
-    """The written workloads, if what follows the change is tested."""
+    """The workloads that the change writes, each compared with its earlier version.
+
+    For changes other than manifests, it is only filled in if the result `looks_ahead`.
+    """
     unfinished: Sequence[Owner] = ()
     """The written Jobs and single pods that fail, or do not start."""
     start_obstacles: Sequence[tuple[ObjectName, StartObstacle]] = ()
@@ -101,15 +118,21 @@ class ChangeResult(Record, dict=True):
     may_roll_out: Sequence[Object] = ()
     """The workloads that get no new pods, unless a field changes that the input lacks."""
 
-    # What the analyses of objects that are written all at once have found.
+    # The following fields are for manifests, which are written all at once and analysed in
+    # `new_pods/` and `refusals/`. The same analysis covers a script's CronJobs and the like.
     refusals: Sequence[Obstacle] = ()
+    """The manifests that are refused, each with the reason."""
     obstacles: Sequence[Obstacle] = ()
     """What keeps new pods from being created, placed or started."""
     preemptions: Sequence[RiskOrigin] = ()
     """The workloads whose new pods evict others."""
     already_failing: Sequence[RiskOrigin] = ()
+    """The workloads of the manifests whose pods fail before the change."""
     unknowns: Sequence[Doubt] | None = None
-    """What is not known about each object. With None, the simulation speaks for all of them."""
+    """The doubts about each object of the manifests.
+
+    It is None for any other change, whose doubts are read from the simulation itself.
+    """
     placement: Result | None = None
     """The simulation in which the new pods were placed, if that is not the worst run."""
     rollouts_to_come: Mapping[ObjectName, bool] = field(default_factory=dict)
@@ -117,13 +140,14 @@ class ChangeResult(Record, dict=True):
     rolled_out: Callable[[], World] | None = None
     """A function that simulates those rollouts, and returns the cluster after them."""
     of_parts: Sequence[Issue] = ()
-    """What the detectors have found in the parts that are simulated apart, such as hooks."""
+    """The risks and doubts of the parts that are simulated on their own, such as hooks."""
     notes: Sequence[str] = ()
     without_room_anyway: Collection[ObjectName] = ()
     """The written CronJobs whose next run has no room, which is not the fault of the change."""
 
     @cached_property
     def worst(self) -> Simulated:
+        """The first run that does not succeed, or else the first run."""
         return next((run for run in self.runs if not run.succeeds), self.runs[0])
 
     @property
@@ -133,6 +157,7 @@ class ChangeResult(Record, dict=True):
 
     @property
     def placed(self) -> Result:
+        """The simulation that shows on which nodes the new pods are placed."""
         return self.placement or self.worst.result
 
     @property
@@ -146,23 +171,25 @@ class ChangeResult(Record, dict=True):
 
     @cached_property
     def writes(self) -> Sequence[Write]:
-        """All writes and deletions, also of objects that the simulation does not hold."""
-        return [
-            *self.options.writes,
-            *(write for each in self.commands for write in each.end.writes),
-        ]
+        """All writes and deletions, even those of objects that the simulation does not hold."""
+        script_writes = (write for command in self.commands for write in command.end.writes)
+        return [*self.options.writes, *script_writes]
 
     def line_of(self, write: Write) -> int:
         """Return the line of the command that makes a write; 0 if no single line does."""
-        return next((c.line for c in self.commands if any(w is write for w in c.end.writes)), 0)
+        for command in self.commands:
+            if any(other is write for other in command.end.writes):
+                return command.line
+        return 0
 
     @property
     def line_of_stuck_drain(self) -> int:
-        return next((each.line for each in self.commands if each.end.is_stuck_drain), 0)
+        """The line of the script's first drain that gets stuck; 0 if there is none."""
+        return next((command.line for command in self.commands if command.end.is_stuck_drain), 0)
 
     @cached_property
     def doubted_starts(self) -> Sequence[tuple[ObjectName, StartObstacle]]:
-        """The workloads whose pods start in the simulation, and may not in the cluster."""
+        """The workloads whose pods start in the simulation, but may not in the real cluster."""
         doubts = self.world.starts.doubts if self.unknowns is None else {}
         return [(ObjectName(*owner), obstacle) for owner, obstacle in doubts.items()]
 
@@ -174,38 +201,43 @@ class ChangeResult(Record, dict=True):
     @cached_property
     def summaries(self) -> dict[Owner | str, Summary]:
         """The summary of each rollout by its workload, and that of the drain under `DRAIN`."""
-        found: dict[Owner | str, Summary] = {DRAIN: self.drain_summary} if self.drain else {}
-        for each in self.rollouts:
-            with_undo = self.options.undo and each is self.rollouts[0]
-            found[each.worst.owner] = each.summary(self.effects, with_undo=with_undo)
-        return found
+        summaries: dict[Owner | str, Summary] = {DRAIN: self.drain_summary} if self.drain else {}
+        for rollout in self.rollouts:
+            with_undo = self.options.undo and rollout is self.rollouts[0]
+            summaries[rollout.worst.owner] = rollout.summary(self.effects, with_undo=with_undo)
+        return summaries
 
     @property
     def looks_ahead(self) -> bool:
-        """Whether what follows the change is tested. After a failure of nodes, it is not."""
+        """Whether to test what follows the change, such as the next restart of each pod.
+
+        That is not done after a failure of nodes or of the control plane, or if the simulation
+        never comes to rest.
+        """
         has_failed = self.world.failed_nodes or self.world.stopped_because
         return self.options.looks_ahead and self.world.settled and not has_failed
 
     @cached_property
     def restarts(self) -> NextRestarts | None:
-        """The test of the next restarts."""
-        # These get other pods, whose start is tested anyway.
-        renewed = {t.owner for t in self.targets if t.change != SAME and self.unknowns is not None}
+        """The test of whether running pods could be replaced; None unless `looks_ahead`."""
         if not self.looks_ahead:
             return None
-        renewed.update(self.replacements.owners)
-        return NextRestarts(self.world, self.plane, self.before, renewed)
+        # Leave out the workloads that get new pods, because the start of those is tested anyway.
+        with_new_pods = set(self.replacements.owners)
+        if self.unknowns is not None:  # the change consists of manifests
+            with_new_pods.update(target.owner for target in self.targets if target.change != SAME)
+        return NextRestarts(self.world, self.plane, self.before, with_new_pods)
 
     @cached_property
     def replacements(self) -> OnDeleteReplacements:
         """The test of the pods that get a new template only when somebody deletes them."""
-        # The rollouts of manifests are simulated apart, with those deletions.
+        # For manifests, each rollout is simulated on its own, and that includes these deletions.
         is_simulated_here = self.looks_ahead and self.unknowns is None
         return OnDeleteReplacements(self.worst, self.targets if is_simulated_here else ())
 
     @cached_property
     def next_runs(self) -> NextRuns | None:
-        """The test of the next runs of CronJobs."""
+        """The test of the next runs of CronJobs; None unless `looks_ahead`."""
         if not self.looks_ahead:
             return None
         return NextRuns(
@@ -217,23 +249,20 @@ class ChangeResult(Record, dict=True):
         """The workloads that do not get their pods, now or after a restart."""
         unfinished = (owner for owner, run in rollouts_in(self.worst).items() if not run.complete)
         failing_restarts = self.restarts.failing if self.restarts else ()
-        owners = *unfinished, *failing_restarts, *self.replacements.failing
-        found = (
-            *self.refusals,
-            *self.obstacles,
-            *((each.topic, each.origin) for each in self.of_parts),
-        )
-        return {
-            *(ObjectName(*owner) for owner in owners),
-            *(name for name, obstacle in self.start_obstacles if obstacle.is_certain),
-            *(of.object for topic, of in found if of and (topic.stops_pods or topic.stops_starts)),
-        }
+        owners = (*unfinished, *failing_restarts, *self.replacements.failing)
+        names = {ObjectName(*owner) for owner in owners}
+        names.update(name for name, obstacle in self.start_obstacles if obstacle.is_certain)
+        in_parts = ((issue.topic, issue.origin) for issue in self.of_parts)
+        for topic, origin in (*self.refusals, *self.obstacles, *in_parts):
+            if origin and (topic.stops_pods or topic.stops_starts):
+                names.add(origin.object)
+        return names
 
     @property
     def ends_well(self) -> bool:
         """Whether only doubts keep the change from being OK: in the simulation, it completes."""
-        is_whole = self.worst.succeeds and not any(each.is_short for each in self.effects)
-        return is_whole and self.assessment.verdict is Verdict.NOT_CHECKED
+        completes = self.worst.succeeds and not any(effect.is_short for effect in self.effects)
+        return completes and self.assessment.verdict is Verdict.NOT_CHECKED
 
     def run_with(self, risk: Risk) -> Simulated:
         """Return the run in which the workload of a risk fares worst."""
@@ -241,8 +270,8 @@ class ChangeResult(Record, dict=True):
             return self.worst
 
         def ready_pods(run: Simulated) -> tuple[int, int]:
-            own = run.result.reader.effect(effect.owner)
-            return own.after.min, own.lowest.min
+            effect_in_run = run.result.reader.effect(effect.owner)
+            return effect_in_run.after.min, effect_in_run.lowest.min
 
         return min((self.worst, *self.runs), key=ready_pods)
 
@@ -252,20 +281,24 @@ class ChangeResult(Record, dict=True):
         return list(self.detect(self))
 
     def risks_of(self, part: Owner | str) -> list[Risk]:
-        """Return the risks that the analysis of one rollout or of the drain shows."""
-        return [each for each in self.issues if isinstance(each, Risk) and each.part == part]
+        """Return the risks of one part of the change: a rollout, by its workload, or `DRAIN`."""
+        return [issue for issue in self.issues if isinstance(issue, Risk) and issue.part == part]
 
     @cached_property
     def assessment(self) -> Assessment:
-        first = self.world.initial.store.workloads
-        last = self.world.store.workloads
-        rolled_out = [(first.get(o), last[o]) for o in rollouts_in(self.worst) if o in last]
-        found = Assessment.of_issues(self.issues)
+        """The verdict, with the risks, the doubts and what the answer assumes."""
+        old = self.world.initial.store.workloads
+        new = self.world.store.workloads
+        rolled_out = [
+            (old.get(owner), new[owner]) for owner in rollouts_in(self.worst) if owner in new
+        ]
+        assessment = Assessment.of_issues(self.issues)
         if not (self.writes or rolled_out):
-            return found
+            return assessment
         from kschedx.changes.detection.assumptions import assumptions_of
 
-        return replace(found, assumptions=assumptions_of(self.writes, rolled_out, self.before))
+        return replace(assessment, assumptions=assumptions_of(self.writes, rolled_out, self.before))
 
 
 Detector = Callable[[ChangeResult], Iterable[Issue]]
+"""A function that finds risks and doubts in the result of a change."""

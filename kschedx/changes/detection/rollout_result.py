@@ -1,4 +1,9 @@
-"""RolloutResult: what the assessment of a change says about its worst rollout."""
+"""A view of an assessed change for callers that care about one rollout.
+
+It answers "does this rollout complete, and if not, why?". For example, `kschedx check` simulates
+each risky rollout of the manifests on its own, and reads the outcome, the cause and the manifest
+fields at fault from a `RolloutResult`.
+"""
 
 from typing import Self
 
@@ -36,9 +41,11 @@ class RolloutResult(Record):
         new_pods: bool = False,
         undo: bool = False,
     ) -> Self:
-        """Assess one rollout of many, with no look ahead. Other pods arrive with `new_pods`.
+        """Assess one rollout of a larger change, without testing later restarts or drains.
 
-        `dip` is the number of replicas that the apply leaves, until an autoscaler raises them.
+        `detect` finds the risks and doubts. `dip` is the number of replicas that the apply leaves,
+        until an autoscaler raises them. With `new_pods`, it is tested whether a pod that arrives
+        meanwhile can block the rollout. With `undo`, the rollback of a stuck rollout is simulated.
         """
         dips = {} if dip is None else {rollout.owner: dip}
         options = AssessmentOptions(new_pods=new_pods, undo=undo, looks_ahead=False, dips=dips)
@@ -55,14 +62,17 @@ class RolloutResult(Record):
 
     @property
     def outcome(self) -> RolloutOutcome:
+        """How the rollout ends. If the API server refuses the template, that counts as stuck."""
         return RolloutOutcome.DEADLOCK if self.analysis.run.is_refused else self.analysis.outcome
 
     @property
     def worst(self) -> RolloutRun:
+        """The report on the worst order of events, including the rollback if that is simulated."""
         return self.analysis.run_with_undo if self.result.options.undo else self.analysis.run
 
     @property
     def cause(self) -> str:
+        """A clause on why the rollout gets stuck, or else the reason for the change's verdict."""
         return self.summary.cause or self.result.assessment.reason
 
     @property
@@ -71,37 +81,43 @@ class RolloutResult(Record):
 
     @property
     def preempts(self) -> bool:
+        """Whether a pod of the workload preempts other pods in the worst order of events."""
         run = self.analysis.worst
-        return any(each.code == "preempts" and each.workload == run.owner for each in run.events)
+        return any(event.code == "preempts" and event.workload == run.owner for event in run.events)
 
     @property
     def needs_recovery(self) -> bool:
-        """Whether it stops only if pods that are not Ready now do not recover."""
+        """Whether the rollout stops only if pods that are not Ready now do not recover."""
         return bool(self.analysis.worst.doubted_pods)
 
     @property
     def waits_outside(self) -> bool:
-        """Whether it is held until something happens outside the cluster, such as an analysis."""
+        """Whether the rollout waits for something that is not simulated, such as an analysis."""
         return self.outcome is RolloutOutcome.HELD and self.analysis.worst.lasting_wait is not None
 
     @property
     def rows(self) -> tuple[Row, ...]:
+        """The labelled rows of the answer, as the terminal shows them."""
         return in_label_order(card_rows(self.result))
 
     def suspects(self, item: Object) -> tuple[SuspectField, ...]:
-        """Return the fields of the written workload that may be at fault if it gets stuck."""
+        """Return the fields of the workload `item` that may be at fault if its rollout is stuck."""
         stuck = self.analysis.stuck
-        found = None if stuck.run.thieves else stuck.pending  # another pod is at fault then
-        in_template = of_diagnosis(found.diagnosis, found.evidence) if found else ()
-        if source := template_source_of(item):
+        # If other pods ("thieves") have taken the room that the rollout freed, those are at fault,
+        # and not the pod template.
+        pending = None if stuck.run.thieves else stuck.pending
+        template_fields = of_diagnosis(pending.diagnosis, pending.evidence) if pending else ()
+        if source := template_source_of(item):  # the template is in another workload
             holder = ObjectName(*source)
-            in_template = tuple(replace(s, object=s.object or holder) for s in in_template)
-        return (*STRATEGY, *in_template)
+            template_fields = tuple(
+                replace(suspect, object=suspect.object or holder) for suspect in template_fields
+            )
+        return (*STRATEGY, *template_fields)
 
 
 class AssessedRollout(RiskFacts):
-    """A rollout with a risk, assessed as a change of its own."""
+    """The facts behind the risk of a rollout that was assessed as a change of its own."""
 
     rollout: RolloutResult
     risk: Risk | None = None
-    """The risk of its own workload. The worst may be that of another rollout beside it."""
+    """The risk of the rollout's own workload. The result's worst risk may be another's."""

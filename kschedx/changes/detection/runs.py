@@ -1,4 +1,8 @@
-"""The rollouts, the drain and the commands of which a simulated change consists."""
+"""Finds the rollouts and the drain in a simulated change, whatever kind of change it is.
+
+A "run" is one simulation of a change. It may be a single rollout, a drain, or a script that
+contains several rollouts and drains. With these functions, callers need not tell those apart.
+"""
 
 from __future__ import annotations
 
@@ -15,14 +19,14 @@ if TYPE_CHECKING:
     from kschedx.changes.deploy.simulated import SimulatedScript
 
 
-# Most commands do not load this class.
+# Most commands never import this class. As long as it is not imported, no run can be a script.
 _SCRIPT: DeferredClass[SimulatedScript] = DeferredClass(
     "kschedx.changes.deploy.simulated.SimulatedScript"
 )
 
 
 def as_script_run(run: Simulated) -> SimulatedScript | None:
-    """Return the run if it is that of a script."""
+    """Return `run` if it is the simulation of a script, and otherwise None."""
     return run if isinstance(run, _SCRIPT.if_loaded) else None
 
 

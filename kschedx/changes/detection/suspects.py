@@ -1,6 +1,12 @@
-"""Finds the manifest fields that may be at fault for a risk.
+"""Finds the manifest fields that may be at fault for a problem, so that `check` can quote a line.
 
-The fields are in order of preference, because a manifest may not have all of them.
+If a pod gets no node for lack of CPU, the "suspect" is the CPU request of its largest container.
+The functions return several `SuspectField`s in order of preference, and the first one that the
+manifest really has is reported. In a path, `Where` picks the item of a list, as in
+`containers[name=web]`. Without it, the first item that has the rest of the path is used.
+
+`Evidence` is what a replay of the scheduler has found about a pod, and a `Diagnosis` is the
+conclusion, with a code such as "nodes-full".
 """
 
 from __future__ import annotations
@@ -36,7 +42,10 @@ def in_pod(*path: str | int | Where) -> SuspectField:
 
 
 def at(*paths: str) -> tuple[SuspectField, ...]:
-    """Name manifest fields, such as "spec.strategy.type", as possible causes."""
+    """Name manifest fields, such as "spec.strategy.type", as possible causes.
+
+    Anything in square brackets is dropped from a path.
+    """
     return tuple(SuspectField(tuple(re.sub(r"\[[^]]*\]", "", path).split("."))) for path in paths)
 
 
@@ -53,6 +62,7 @@ STRATEGY: Final = at(
         for field in (".rollingUpdate.maxUnavailable", ".rollingUpdate.maxSurge", ".type", "")
     ),
 )
+"""The fields of the update strategy, in all kinds of workloads."""
 BUDGET_LIMIT: Final = at("spec.maxUnavailable", "spec.minAvailable")
 PRIORITY_CLASS: Final = (in_pod("priorityClassName"),)
 
@@ -61,20 +71,27 @@ _FREE_TEXT: Final = frozenset(
     {"annotations", "args", "binaryData", "command", "data", "httpHeaders", "stringData", "value"}
     | {"options", "parameters", "volumeAttributes"}
 )
-"""The fields that can hold anything, such as credentials."""
+"""The fields that can hold anything, such as credentials. Their values are not quoted."""
 
 
 def of_invalid(refused: InvalidField) -> tuple[SuspectField, ...]:
-    """Return a refused field and then its parents, since a manifest lacks a value that it drops."""
+    """Return a field that the API server refuses, followed by its parents.
+
+    The parents are needed if the manifest lacks the field, because removing it is what is refused.
+    """
+    # A key such as "[data]" stands for the item of a list that has this name.
     path = tuple(
         Where(("metadata", "name"), str(key)[1:-1]) if str(key).startswith("[") else key
         for key in refused.path or refused.field.split(".")
     )
-    is_private = refused.fault is ValidationFault.UNKNOWN_FIELD or (
+    may_be_secret = refused.fault is ValidationFault.UNKNOWN_FIELD or (
         refused.fault is ValidationFault.VALUE and not _FREE_TEXT.isdisjoint(path)
     )
-    ends = (n for n in range(len(path), 0, -1) if isinstance(path[n - 1], str))
-    return tuple(SuspectField(path[:n], hides_value=is_private) for n in ends)
+    suspects = []
+    for length in range(len(path), 0, -1):
+        if isinstance(path[length - 1], str):  # a path must end with a key
+            suspects.append(SuspectField(path[:length], hides_value=may_be_secret))
+    return tuple(suspects)
 
 
 def replicas(count: int) -> tuple[SuspectField, ...]:
@@ -89,11 +106,15 @@ def replicas(count: int) -> tuple[SuspectField, ...]:
 
 
 def request(spec: PodSpec, resource: str, side: str = "requests") -> Iterator[SuspectField]:
-    """Yield the fields that set the pod's largest request or limit for a resource."""
+    """Yield the fields that set a pod's request or limit for a resource.
+
+    They are the pod-level field, and those of the container with the largest amount. `side` is
+    "requests" or "limits".
+    """
     yield in_pod("resources", side, resource)
     amounts = {
-        each.name: to_nano(getattr(each.resources, side).get(resource, 0))
-        for each in (*spec.containers, *spec.init_containers)
+        container.name: to_nano(getattr(container.resources, side).get(resource, 0))
+        for container in (*spec.containers, *spec.init_containers)
     }
     if any(amounts.values()):
         yield from of_container(max(amounts, key=amounts.__getitem__), resource, side)
@@ -107,25 +128,28 @@ def of_container(name: str, resource: str, side: str) -> Iterator[SuspectField]:
 
 
 def of_obstacle(obstacle: StartObstacle) -> tuple[SuspectField, ...]:
-    """Return the field that keeps a pod from starting."""
-    if wanted := obstacle.requirement:
-        word = wanted.kind[0].lower() + wanted.kind[1:]
-        named = Where(("name",), wanted.name)
-        last = "key" if wanted.key else "name"
-        of_key = (Where(("key",), wanted.key),) if wanted.key else ()
-        in_volume = "secretName" if word == "secret" else "name"
+    """Return the fields that may hold what keeps a pod from starting."""
+    if required := obstacle.requirement:
+        # A ConfigMap or Secret can be named by one variable, by `envFrom` or by a volume.
+        kind = required.kind[0].lower() + required.kind[1:]  # "configMap" or "secret"
+        by_name = Where(("name",), required.name)
+        in_key_ref: tuple[str | Where, ...] = ("name",)
+        if required.key:
+            in_key_ref = (Where(("key",), required.key), "key")
+        in_volume = "secretName" if kind == "secret" else "name"
         return (
-            in_pod("containers", "env", "valueFrom", f"{word}KeyRef", named, *of_key, last),
-            in_pod("containers", "envFrom", f"{word}Ref", named, "name"),
-            in_pod("volumes", word, Where((in_volume,), wanted.name), in_volume),
+            in_pod("containers", "env", "valueFrom", f"{kind}KeyRef", by_name, *in_key_ref),
+            in_pod("containers", "envFrom", f"{kind}Ref", by_name, "name"),
+            in_pod("volumes", kind, Where((in_volume,), required.name), in_volume),
         )
-    if obstacle.value and not obstacle.container:
-        *parents, last = obstacle.path
-        return (in_pod(*parents, Where((last,), obstacle.value), last), in_pod(parents[0]))
-    if not obstacle.container:
-        return (in_pod(*obstacle.path), in_pod(obstacle.path[0])) if obstacle.path else ()
-    which = Where(("name",), obstacle.container)
-    return tuple(in_pod(key, which, *obstacle.path) for key in ("containers", "initContainers"))
+    if obstacle.container:
+        container = Where(("name",), obstacle.container)
+        groups = ("containers", "initContainers")
+        return tuple(in_pod(group, container, *obstacle.path) for group in groups)
+    if obstacle.value:
+        *parents, key = obstacle.path
+        return (in_pod(*parents, Where((key,), obstacle.value), key), in_pod(parents[0]))
+    return (in_pod(*obstacle.path), in_pod(obstacle.path[0])) if obstacle.path else ()
 
 
 def claim_name(claim: str) -> Iterator[SuspectField]:
@@ -138,10 +162,10 @@ def of_refusal(refusal: CreationRefusal) -> tuple[SuspectField, ...]:
     """Return the fields that make the API server reject a pod for a reason other than a quota."""
     if isinstance(refusal, ResourceRefusal):
         return tuple(of_container(refusal.container, refusal.resource, refusal.side))
-    return _OF_REFUSAL.get(refusal.code, ())
+    return _FIELDS_BY_REFUSAL_CODE.get(refusal.code, ())
 
 
-_OF_REFUSAL: Final = {
+_FIELDS_BY_REFUSAL_CODE: Final = {
     "priority-class-missing": PRIORITY_CLASS,
     "runtime-class-missing": (in_pod("runtimeClassName"),),
     "service-account-missing": (in_pod("serviceAccountName"),),
@@ -163,7 +187,7 @@ def of_diagnosis(diagnosis: Diagnosis, evidence: Evidence) -> tuple[SuspectField
 def oversized_requests(evidence: Evidence) -> Iterator[SuspectField]:
     """Yield the fields of the requests that exceed the allocatable amount of every node."""
     causes = evidence.causes.all(room.InsufficientResource)
-    too_small = Counter(each.resource for each in causes if each.requested > each.allocatable)
+    too_small = Counter(cause.resource for cause in causes if cause.requested > cause.allocatable)
     for resource, nodes in too_small.items():
         if nodes == len(evidence.cluster.nodes):
             yield from request(evidence.pod.spec, resource)
@@ -171,16 +195,16 @@ def oversized_requests(evidence: Evidence) -> Iterator[SuspectField]:
 
 def of_gang(codes: Iterable[str]) -> tuple[SuspectField, ...]:
     """Return the fields that keep a Volcano job waiting. `codes` are the reasons why it waits."""
-    return at(*(_OF_GANG[code] for code in codes if code in _OF_GANG))
+    return at(*(_FIELD_BY_GANG_CODE[code] for code in codes if code in _FIELD_BY_GANG_CODE))
 
 
-_OF_GANG: Final = {
+_FIELD_BY_GANG_CODE: Final = {
     **dict.fromkeys(("queue-missing", "queue-not-open", "queue-full"), "spec.queue"),
     "too-few-pods": "spec.minAvailable",
 }
 
 
-def _request(evidence: Evidence) -> Iterator[SuspectField]:
+def _blame_requests(evidence: Evidence) -> Iterator[SuspectField]:
     """Yield the resource requests to blame when the pod's nodes lack a resource, such as CPU.
 
     Only nodes that the pod may run on count. Nothing is yielded if some of them reject the pod for
@@ -191,10 +215,13 @@ def _request(evidence: Evidence) -> Iterator[SuspectField]:
         yield from request(evidence.pod.spec, shortage.resource)
 
 
-def _node_rule(evidence: Evidence) -> Iterator[SuspectField]:
+def _blame_node_rules(evidence: Evidence) -> Iterator[SuspectField]:
+    """Yield the node selectors and affinity terms to blame, starting with the most failed key."""
     selector = evidence.pod.spec.node_selector
     causes = evidence.causes.all(placement.NodeAffinityMismatch)
-    failed = Counter((each.key, each.values) for cause in causes for each in cause.failed)
+    failed = Counter(
+        (requirement.key, requirement.values) for cause in causes for requirement in cause.failed
+    )
     for (key, values), _ in failed.most_common():
         if values == (selector.get(key),):
             yield in_pod("nodeSelector", key)
@@ -202,8 +229,8 @@ def _node_rule(evidence: Evidence) -> Iterator[SuspectField]:
     yield from (in_pod("affinity", "nodeAffinity"), in_pod("nodeSelector"))
 
 
-def _near_tolerations(evidence: Evidence) -> Iterator[SuspectField]:
-    """Yield the fields that keep a toleration from matching a taint."""
+def _blame_near_tolerations(evidence: Evidence) -> Iterator[SuspectField]:
+    """Yield the fields by which the pod's tolerations narrowly miss a taint."""
     from kschedx.diagnosis.explain.diagnoses.nodes.taints import near_tolerations
 
     for _, index, field in near_tolerations(evidence):
@@ -211,20 +238,23 @@ def _near_tolerations(evidence: Evidence) -> Iterator[SuspectField]:
         yield in_pod("tolerations", Where(("key",), key), field)
 
 
-def _selected_taints(evidence: Evidence) -> Iterator[SuspectField]:
-    yield from (*_near_tolerations(evidence), *_node_rule(evidence))
+def _blame_tolerations_or_node_rules(evidence: Evidence) -> Iterator[SuspectField]:
+    """Yield the fields to blame when the nodes that a pod selects are tainted."""
+    yield from (*_blame_near_tolerations(evidence), *_blame_node_rules(evidence))
 
 
-def _tolerations(evidence: Evidence) -> Iterator[SuspectField]:
-    yield from (*_near_tolerations(evidence), in_pod("tolerations"))
+def _blame_tolerations(evidence: Evidence) -> Iterator[SuspectField]:
+    yield from (*_blame_near_tolerations(evidence), in_pod("tolerations"))
 
 
-def _spread(evidence: Evidence, field: str = "maxSkew") -> Iterator[SuspectField]:
+def _blame_spread(evidence: Evidence, field: str = "maxSkew") -> Iterator[SuspectField]:
+    """Yield `field` of each topology spread constraint whose skew would be too large."""
     for key in dict.fromkeys(c.topology_key for c in evidence.causes.all(neighbours.SkewTooLarge)):
         yield in_pod(*_SPREAD, Where(("topologyKey",), key), field)
 
 
-def _topology_key(evidence: Evidence) -> Iterator[SuspectField]:
+def _blame_topology_keys(evidence: Evidence) -> Iterator[SuspectField]:
+    """Yield the topology keys of the pod's rules that name a label which nodes lack."""
     for spread in evidence.causes.all(neighbours.SpreadLabelMissing):
         yield in_pod(*_SPREAD, Where(("topologyKey",), spread.topology_key), "topologyKey")
     for term in evidence.causes.all(neighbours.AffinityLabelMissing):
@@ -232,7 +262,7 @@ def _topology_key(evidence: Evidence) -> Iterator[SuspectField]:
         yield in_pod("affinity", "podAffinity", _REQUIRED, key, "topologyKey")
 
 
-def _host_port(evidence: Evidence) -> Iterator[SuspectField]:
+def _blame_host_ports(evidence: Evidence) -> Iterator[SuspectField]:
     for port in dict.fromkeys(str(cause.port) for cause in evidence.causes.all(room.HostPortTaken)):
         for key in ("hostPort", "containerPort"):  # with hostNetwork, they are the same
             for group in ("containers", "initContainers"):
@@ -251,7 +281,7 @@ def _claims_at_fault(evidence: Evidence) -> list[str]:
     return list(dict.fromkeys(named)) or (claim_keys if len(claim_keys) == 1 else [])
 
 
-def _claim(evidence: Evidence, *field: str) -> Iterator[SuspectField]:
+def _blame_claims(evidence: Evidence, *field: str) -> Iterator[SuspectField]:
     """Yield the manifest fields to blame for a volume claim that blocks the pod.
 
     First comes `field` in the claim's spec, which may be in a PersistentVolumeClaim, a
@@ -260,35 +290,38 @@ def _claim(evidence: Evidence, *field: str) -> Iterator[SuspectField]:
     pod = evidence.pod
     for claim in _claims_at_fault(evidence):
         name = claim.rpartition("/")[2]
-        named = Where(("metadata", "name"), name.removesuffix(f"-{pod.name}"))
+        # A StatefulSet names a claim TEMPLATE-POD, and an ephemeral volume names it POD-VOLUME.
+        template = Where(("metadata", "name"), name.removesuffix(f"-{pod.name}"))
         ephemeral = (Where(("name",), name.removeprefix(f"{pod.name}-")), "ephemeral")
         if field:
             item = ObjectName("PersistentVolumeClaim", pod.namespace, name)
             yield SuspectField(("spec", *field), object=item)
-            yield SuspectField(("spec", "volumeClaimTemplates", named, "spec", *field))
+            yield SuspectField(("spec", "volumeClaimTemplates", template, "spec", *field))
             yield in_pod("volumes", *ephemeral, "volumeClaimTemplate", "spec", *field)
         yield from claim_name(claim)
-        yield SuspectField(("spec", "volumeClaimTemplates", named, "metadata", "name"))
+        yield SuspectField(("spec", "volumeClaimTemplates", template, "metadata", "name"))
         yield in_pod("volumes", *ephemeral)
 
 
-def _devices(evidence: Evidence) -> Iterator[SuspectField]:
+def _blame_devices(evidence: Evidence) -> Iterator[SuspectField]:
     """Yield the pod's device claims, and its extended resources, which devices may provide."""
     yield in_pod("resourceClaims")
     for resource in sorted(name for name in evidence.attempt.pod.spec_requests if "/" in name):
         yield from request(evidence.pod.spec, resource)
 
 
-def _group(_: Evidence) -> Iterator[SuspectField]:
+def _blame_scheduling_group(_: Evidence) -> Iterator[SuspectField]:
+    """Yield the fields with which a pod joins a group that is scheduled together."""
     yield from (in_pod("schedulingGroup"), in_pod("workloadRef"))
 
 
-def _always(*path: str) -> Callable[[Evidence], Iterator[SuspectField]]:
+def _always_blame(*path: str) -> Callable[[Evidence], Iterator[SuspectField]]:
+    """Return a finder that blames one field of the pod spec, whatever the evidence says."""
     return lambda _: iter([in_pod(*path)])
 
 
 _FINDERS: Final[Mapping[Callable[[Evidence], Iterator[SuspectField]], tuple[str, ...]]] = {
-    _request: (
+    _blame_requests: (
         "nodes-full",
         "pod-too-large",
         "resource-missing",
@@ -300,21 +333,25 @@ _FINDERS: Final[Mapping[Callable[[Evidence], Iterator[SuspectField]], tuple[str,
         "autoscaler-held-back",
         "preemption-refused",
     ),
-    _node_rule: (
+    _blame_node_rules: (
         "no-matching-node",
         "outdated-node-rule",
         "named-node-missing",
         "invalid-comparison",
     ),
-    _selected_taints: ("selected-nodes-tainted",),
-    _tolerations: ("all-tainted", "control-plane-only"),
-    _always("affinity", "podAntiAffinity"): ("kept-apart", "more-replicas-than-domains"),
-    _always("affinity", "podAffinity"): ("no-partner", "partner-pending", "partner-misplaced"),
-    _spread: ("spread-blocked",),
-    lambda evidence: _spread(evidence, "minDomains"): ("too-few-domains",),
-    _topology_key: ("topology-label-missing",),
-    _host_port: ("host-port-in-use",),
-    _claim: (
+    _blame_tolerations_or_node_rules: ("selected-nodes-tainted",),
+    _blame_tolerations: ("all-tainted", "control-plane-only"),
+    _always_blame("affinity", "podAntiAffinity"): ("kept-apart", "more-replicas-than-domains"),
+    _always_blame("affinity", "podAffinity"): (
+        "no-partner",
+        "partner-pending",
+        "partner-misplaced",
+    ),
+    _blame_spread: ("spread-blocked",),
+    lambda evidence: _blame_spread(evidence, "minDomains"): ("too-few-domains",),
+    _blame_topology_keys: ("topology-label-missing",),
+    _blame_host_ports: ("host-port-in-use",),
+    _blame_claims: (
         "claim-missing",
         "claim-terminating",
         "foreign-claim",
@@ -329,7 +366,7 @@ _FINDERS: Final[Mapping[Callable[[Evidence], Iterator[SuspectField]], tuple[str,
         "volume-label-conflict",
         "volumes-apart",
     ),
-    lambda evidence: _claim(evidence, "storageClassName"): (
+    lambda evidence: _blame_claims(evidence, "storageClassName"): (
         "class-missing",
         "no-default-class",
         "no-matching-volume",
@@ -340,8 +377,8 @@ _FINDERS: Final[Mapping[Callable[[Evidence], Iterator[SuspectField]], tuple[str,
         "driver-not-on-node",
         "storage-capacity-not-published",
     ),
-    lambda evidence: _claim(evidence, "resources", "requests", "storage"): ("storage-full",),
-    _devices: (
+    lambda evidence: _blame_claims(evidence, "resources", "requests", "storage"): ("storage-full",),
+    _blame_devices: (
         "device-claim-not-created",
         "device-claim-unusable",
         "device-claim-full",
@@ -352,10 +389,11 @@ _FINDERS: Final[Mapping[Callable[[Evidence], Iterator[SuspectField]], tuple[str,
         "no-devices-published",
         "unsuitable-devices",
     ),
-    _always("nodeName"): ("claim-needs-scheduler",),
-    _group: ("gang-incomplete",),
-    _always("schedulingGates"): ("scheduling-gated",),
-    _always("schedulerName"): ("unknown-scheduler", "other-scheduler"),
+    _always_blame("nodeName"): ("claim-needs-scheduler",),
+    _blame_scheduling_group: ("gang-incomplete",),
+    _always_blame("schedulingGates"): ("scheduling-gated",),
+    _always_blame("schedulerName"): ("unknown-scheduler", "other-scheduler"),
 }
+"""Each function that finds the fields at fault, with the codes of the diagnoses that it serves."""
 BY_DIAGNOSIS: Final = {code: find for find, codes in _FINDERS.items() for code in codes}
 """The function that finds the fields at fault, by the code of a diagnosis."""

@@ -1,9 +1,12 @@
-"""Applying: the scenario of a delivery, which is simulated until nothing changes any more.
+"""Simulates a deployment of manifests for `kschedx check`, until nothing changes any more.
+
+It answers "will the new pods of these manifests run?". A `Target` is a workload or a bare pod of
+the manifests, compared with its version in the cluster: it is NEW, SCALED up, CHANGED so that it
+rolls out, or the SAME.
 
 New workloads, bare pods and changes of size are written at the same time, so they compete for the
-same capacity. Changed pod templates are not written. A repository may change hundreds of them, so
-each rollout is proved harmless, or else assessed as a change that starts from this state.
-
+same capacity. Changed pod templates are not written, because a repository may change hundreds of
+them. Instead, each rollout is proved harmless, or else simulated on its own from the final state.
 Quota usage is calculated from the existing pods.
 """
 
@@ -78,55 +81,65 @@ from kschedx.replay.simulate.world import World
 _CREATED_IN_SIMULATION = frozenset({*WITH_PODS, PersistentVolumeClaim})
 """The kinds of objects that the simulation creates itself, so that controllers react."""
 _START_SECONDS = 120
-"""More than a simulated pod takes to start, apart from the delays that it states."""
+"""An upper bound on the time that a simulated pod takes to start, without its stated delays."""
 _LABELS_OF_KUBELET = (ZONE, "kubernetes.io/os", "kubernetes.io/arch")
-"""The labels that a node has whatever its manifest says, beside its host name."""
+"""The labels besides the host name that a node has even if its manifest lacks them."""
 
 
 class ManifestApply(Scenario, kw_only=True):
-    """The workloads and claims of a delivery. `snapshot` has its other objects and deletions."""
+    """The input of the simulation: the workloads and claims that the manifests write.
+
+    The inherited `snapshot` is the cluster with the manifests' other objects and deletions applied.
+    """
 
     plan: ApplyPlan
     refused: Mapping[ObjectName, tuple[CreationRefusal, ...]] = field(default_factory=dict)
     """The workloads whose pods the API server rejects, with the reasons."""
     doubts: Mapping[ObjectName, CreationRefusal] = field(default_factory=dict)
-    """The workloads with a recorded refusal that may or may not last."""
+    """The workloads whose pods the API server may or may not reject, with the first such reason."""
     rolling: tuple[Target, ...] = ()
     """The changed workloads that are rolled out too, after the new pods have been placed."""
 
     @classmethod
     def of(cls, plan: ApplyPlan, plane: ControlPlane) -> Self:
+        """Build the scenario, and find the workloads whose pods the API server would reject."""
         cluster = apply_non_workloads(plan, plane.server)
         admission = Admission(cluster, plane.server)
         refused = {}
         doubts = {}
         for target in plan.targets:
-            found = list(_refusals_of(target, admission, plane))
-            if certain := {refusal.message: refusal for refusal in found if refusal.is_certain}:
+            refusals = list(_refusals_of(target, admission, plane))
+            certain = {refusal.message: refusal for refusal in refusals if refusal.is_certain}
+            if certain:
                 refused[target.shown] = tuple(certain.values())
-            elif found:
-                doubts[target.shown] = found[0]
+            elif refusals:
+                doubts[target.shown] = refusals[0]
         return cls(plane, cluster, plan=plan, refused=refused, doubts=doubts)
 
     def simulate(self, choices: Choices | None = None) -> SimulatedApply:
         return SimulatedApply(self, run(self.control_plane, self.snapshot, self.change(), choices))
 
     def change(self) -> Change:
-        """Create and scale the workloads, and then roll out those in `rolling`."""
+        """Return the steps that create and scale workloads, and then roll out `rolling`."""
         release = self.control_plane.server
-        new = list(self.simulated(NEW, SCALED))
+        growing = list(self.simulated(NEW, SCALED))
+        written = (*self.plan.without_new_pods, *growing)
         claims = self.plan.manifests.objects.all(PersistentVolumeClaim).values()
         admission = Admission(self.snapshot, release)
-        pods = (target.item for target in new if isinstance(target.item, Pod))
-        jobs = (t for t in (*self.plan.without_new_pods, *new) if runs_to_completion(t.item))
+        bare_pods = [target.item for target in growing if isinstance(target.item, Pod)]
+        created = [target for target in growing if target.change == NEW]
+        # A Job that is marked as new creates all its pods, and not only those that it has lost.
+        jobs = [target for target in written if runs_to_completion(target.item)]
+        new_owners = dict.fromkeys(target.owner for target in (*created, *jobs))
         steps: list[Step] = [
-            MarkNew(tuple({t.owner: None for t in (*(t for t in new if t.change == NEW), *jobs)})),
-            *(CreatePod(admit_pod(pod, admission, f"applied-{pod.key}")) for pod in pods),
-            Apply(tuple(workloads_of((*self.plan.without_new_pods, *new)))),
+            MarkNew(tuple(new_owners)),
+            *(CreatePod(admit_pod(pod, admission, f"applied-{pod.key}")) for pod in bare_pods),
+            Apply(tuple(workloads_of(written))),
             Settle(),
         ]
         if self.rolling:
-            steps += Apply(tuple(workloads_of(self.rolling)), deletes_old_pods=True), Settle()
+            steps.append(Apply(tuple(workloads_of(self.rolling)), deletes_old_pods=True))
+            steps.append(Settle())
         return Change(
             tuple(steps),
             conditions=Conditions(syncs_ready_daemons=False),
@@ -134,14 +147,19 @@ class ManifestApply(Scenario, kw_only=True):
         )
 
     def simulated(self, *changes: str) -> Iterator[Target]:
-        """Yield the targets with these changes, unless their pods are refused or not simulated."""
-        for target in (each for each in self.plan.targets if each.change in changes):
-            if target.shown not in self.refused and not target.why_not_simulated:
+        """Yield the targets whose `change` is one of `changes`, such as NEW.
+
+        Targets whose pods are rejected or cannot be simulated are left out.
+        """
+        for target in self.plan.targets:
+            if target.change not in changes or target.shown in self.refused:
+                continue
+            if not target.why_not_simulated:
                 yield target
 
 
 class SimulatedApply(Record, dict=True):
-    """The cluster with the written workloads, in one order of events."""
+    """The result of simulating a `ManifestApply`, in one of the possible orders of events."""
 
     scenario: ManifestApply
     result: Result
@@ -153,26 +171,28 @@ class SimulatedApply(Record, dict=True):
 
     @cached_property
     def effects(self) -> tuple[Effect, ...]:
-        """The effects on the workloads that get smaller. `effects_of` has those of new pods."""
+        """How many pods stay Ready in the workloads that change without getting new pods.
+
+        A scale-down is such a change. For what new pods do to other workloads, see `effects_of`.
+        """
         owners = {target.owner for target in self.plan.without_new_pods}
         reader = replace(self.result.reader, subjects=owners)
         effects = map(reader.effect, sorted(owners & self.world.store.workloads.keys()))
-        return tuple(each for each in effects if not each.disruptions)
+        return tuple(effect for effect in effects if not effect.disruptions)
 
     @property
     def succeeds(self) -> bool:
         return self.all_run(self.new_or_scaled)
 
     def effects_of(self, owner: Owner) -> tuple[Effect, ...]:
-        """Return what the pods of one workload do to others, over several orders of events."""
+        """Return what one workload's pods do to other workloads, over several orders of events."""
 
-        def in_order(choices: Choices) -> tuple[Effect, ...] | None:
+        def effects_in_order(choices: Choices) -> tuple[Effect, ...] | None:
             world = self.scenario.simulate(choices).world
             return read_outcome(world, owner).effects if world.settled else None
 
-        return sample_effects(
-            [read_outcome(self.world, owner).effects], in_order, self.result
-        ).effects
+        first_effects = read_outcome(self.world, owner).effects
+        return sample_effects([first_effects], effects_in_order, self.result).effects
 
     @property
     def plan(self) -> ApplyPlan:
@@ -184,6 +204,7 @@ class SimulatedApply(Record, dict=True):
 
     @property
     def before(self) -> Snapshot:
+        """The cluster before the manifests are applied."""
         return self.plan.before
 
     @property
@@ -196,20 +217,27 @@ class SimulatedApply(Record, dict=True):
         return self.plan.targets
 
     def pods(self, target: Target) -> list[LivePod]:
+        """Return the pods that a target has at the end of the simulation."""
         return target.pods_in(self.world)
 
     def refused_pods(self, target: Target, refusal: CreationRefusal | None) -> Iterator[str]:
-        """Yield the names of an operator's pods that the API server rejects for this reason."""
+        """Yield the names of the target's pods that the API server rejects with `refusal`.
+
+        This is for an operator's custom resource, whose pods each have a template of their own. Any
+        other target yields nothing.
+        """
         item = target.item
-        if isinstance(item, Workload) and refusal is not None:
-            admission = Admission(self.with_non_workloads, self.control_plane.server)
-            for pod in item.named_pods:
-                why = creation_refusals(next_pod_of(item, admission, pod.template), admission, item)
-                if any(each.message == refusal.message for each in why):
-                    yield pod.name
+        if not isinstance(item, Workload) or refusal is None:
+            return
+        admission = Admission(self.with_non_workloads, self.control_plane.server)
+        for pod in item.named_pods:
+            reasons = creation_refusals(next_pod_of(item, admission, pod.template), admission, item)
+            if any(reason.message == refusal.message for reason in reasons):
+                yield pod.name
 
     @cached_property
     def by_name(self) -> Mapping[ObjectName, Target]:
+        """The targets by the kind and name that their manifests have."""
         return {target.shown: target for target in self.targets}
 
     @cached_property
@@ -234,7 +262,10 @@ class SimulatedApply(Record, dict=True):
 
     @cached_property
     def rolled_out(self) -> SimulatedApply:
-        """The result of a simulation that also rolls out the changed workloads."""
+        """The result of a second simulation that also rolls out the changed workloads.
+
+        A change of only images is left out, because its pods need the same capacity as before.
+        """
         rolling = [target for target in self.changed if not changes_only_images(target)]
         return replace(self.scenario, rolling=tuple(rolling)).simulate() if rolling else self
 
@@ -242,9 +273,8 @@ class SimulatedApply(Record, dict=True):
     def for_new_pods(self) -> SimulatedApply:
         """The simulation in which to check the pods of new and scaled-up workloads.
 
-        Normally this is `self`. It is `rolled_out` if some new pods do not run in `self`, because
-        rollouts may free capacity for them. For that, all pods of the changed workloads must run in
-        `rolled_out`.
+        Normally this is `self`. If some new pods do not run, the rollouts may free capacity for
+        them. Then it is `rolled_out`, provided that all pods of the changed workloads run there.
         """
         if self.all_run(self.new_or_scaled) or all(map(only_grows, self.changed)):
             return self
@@ -260,15 +290,16 @@ class SimulatedApply(Record, dict=True):
 
     @cached_property
     def room_to_spare(self) -> CapacityProof:
-        """A quick check that the cluster has enough spare capacity for a rollout to complete.
+        """A quick test of whether the cluster has enough spare capacity for a rollout to complete.
 
-        If it passes, the rollout does not have to be simulated.
+        A rollout that passes the test does not have to be simulated.
         """
         extra = extra_pods(self.control_plane, self.after) if self.tests_arrivals else None
         return CapacityProof(self.control_plane, self.after, extra)
 
     @cached_property
     def start_obstacles(self) -> Mapping[ObjectName, Sequence[StartObstacle]]:
+        """For each target, what keeps its pods from starting, such as a missing ConfigMap."""
         return start_obstacles(self.targets, self.world, before_pods_start=True)
 
     @cached_property
@@ -277,30 +308,31 @@ class SimulatedApply(Record, dict=True):
         return {target.shown for target in self.changed if self._is_certain_to_roll(target)}
 
     def _is_certain_to_roll(self, target: Target) -> bool:
-        item = target.rollable
-        is_plain = changes_only_images(target) and target.shown not in self.start_obstacles
-        if item is None or not is_plain:
+        workload = target.rollable
+        is_simple_change = changes_only_images(target) and target.shown not in self.start_obstacles
+        if workload is None or not is_simple_change:
             return False
-        return not self.is_slow(item) and self.room_to_spare.proves(item)
+        return not self.is_slow(workload) and self.room_to_spare.proves(workload)
 
     def is_slow(self, item: Rollable) -> bool:
-        """Return whether its pods start so late that a rollout may miss its deadline."""
+        """Return whether a workload's pods start so slowly that a rollout may miss its deadline."""
         settings = start_settings_of(item, self.before)
         delay = item.min_ready_seconds + (settings.delay_seconds if settings else 0)
         return delay + _START_SECONDS > (item.progress_deadline or math.inf)
 
     @property
     def tests_arrivals(self) -> bool:
-        """Whether the rollouts are few enough to try each with a pod that arrives meanwhile."""
+        """Whether there are few enough rollouts to test each with other pods arriving during it."""
         return len(list(self.changed)) <= MAX_ROLLOUTS_WITH_ARRIVALS
 
 
 def _refusals_of(
     target: Target, admission: Admission, plane: ControlPlane
 ) -> Iterator[CreationRefusal]:
-    """Yield the refusals of a target's pods.
+    """Yield the reasons why the API server rejects, or may reject, the pods of a target.
 
-    An unchanged one has some only if it lacks pods now.
+    An unchanged workload has only the refusals that it suffers already, or that its controller
+    reports.
     """
     item = target.item
     cluster = admission.snapshot
@@ -315,10 +347,17 @@ def _refusals_of(
 
 
 def recorded_for(target: Target, cluster: Snapshot) -> Owner:
-    """Return the workload whose controller reports on the target. For a CronJob that is a Job."""
-    shown = target.shown
-    cron = cluster.get(CronJob, f"{shown.namespace}/{shown.name}")
-    jobs = jobs_of(cron, cluster) if cron is not None and shown.kind == cron.kind_name else ()
+    """Return the workload on which the cluster records refusals of a target's pods.
+
+    For a CronJob that has Jobs, that is its last Job. Otherwise it is the target itself.
+    """
+    name = target.shown
+    cron_job = cluster.get(CronJob, f"{name.namespace}/{name.name}")
+    jobs = (
+        jobs_of(cron_job, cluster)
+        if cron_job is not None and name.kind == cron_job.kind_name
+        else ()
+    )
     return Owner.of(jobs[-1]) if jobs else target.owner
 
 
@@ -337,21 +376,23 @@ def apply_non_workloads(plan: ApplyPlan, server: Release) -> Snapshot:
     )
     for kind, items in plan.manifests.objects.objects.items():
         if kind not in _CREATED_IN_SIMULATION:
-            snapshot = snapshot.with_objects(_stored(item, plan, server) for item in items.values())
+            written = (_object_after_write(item, plan, server) for item in items.values())
+            snapshot = snapshot.with_objects(written)
     accounts = plan.manifests.service_accounts
     return snapshot.with_objects(
         cluster.get(ServiceAccount, key_of(account)) or account for account in accounts
     )
 
 
-def _stored(manifest: Object, plan: ApplyPlan, server: Release) -> Object:
-    """Return what the cluster has after the write of a manifest."""
+def _object_after_write(manifest: Object, plan: ApplyPlan, server: Release) -> Object:
+    """Return the object that the cluster stores after a manifest is applied."""
     before = plan.cluster.get(type(manifest), key_of(manifest))
     if before is not None:
         write = plan.sync.write_of(manifest)
         return (write and write.new) or before
     item = apply_defaults(manifest, server)
-    if isinstance(item, PersistentVolume):  # its controller ends the phase Pending at once
+    if isinstance(item, PersistentVolume):
+        # A new volume is Pending, but the volume controller makes it Available at once.
         return replace(item, status=PersistentVolumeStatus(phase="Available"))
     if isinstance(item, Node) and plan.before.assumed_nodes:
         return _as_assumed_node(item, plan.before)
@@ -359,9 +400,10 @@ def _stored(manifest: Object, plan: ApplyPlan, server: Release) -> Object:
 
 
 def _as_assumed_node(manifest: Node, cluster: Snapshot) -> Node:
-    """Return a node with the labels and taints of its manifest, and the room of the assumed ones.
+    """Return the node of a Node manifest in the cluster that `check --no-cluster` invents.
 
-    Only a kubelet gives a node room. So the manifest is taken to be for a node that exists.
+    Only a kubelet can give a node capacity, so the manifest is taken to be for an existing node.
+    The result has the manifest's labels and taints, and the capacity of an invented node.
     """
     assumed = next(iter(cluster.all(Node).values()))
     labels = {key: assumed.labels[key] for key in _LABELS_OF_KUBELET if key in assumed.labels}

@@ -1,4 +1,10 @@
-"""Sync: the requests with which a deploy tool writes manifests, and the server's answers."""
+"""Replays the requests with which Helm, Argo CD, Flux or kubectl would write a set of manifests.
+
+It answers "what does the cluster store after this deployment, and which manifests are refused?".
+`Sync.writes` sends each manifest to kschedx's model of the API server, in the way that its deploy
+tool would, such as with a server-side apply. Each resulting `Write` has the object before and after
+the request, and the server's refusals.
+"""
 
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import suppress
@@ -34,25 +40,29 @@ from kschedx.replay.apiserver.server import Server
 from kschedx.replay.apiserver.write import Write
 
 _POLICIES: Final = tuple(kind.kind_name for kind in (LimitRange, ResourceQuota, StorageClass))
-"""The kinds that admission reads for others. Every tool writes them early."""
+"""The kinds that the API server consults when it admits other objects. They are written first."""
 _SENT_AS_WRITTEN_BY_FLUX: Final = ("APIService", "ClusterRole", "CustomResourceDefinition", "Role")
 """The built-in kinds that client-go has no type for, or that Flux exempts from its conversion."""
 
 
 class Senders(Record, dict=True):
-    """Manifests, and the cluster whose objects show how these were applied last.
+    """Works out how to send each manifest in a dry run on a real API server.
 
-    It says how the deploy tool would send them, so that a dry run can do the same.
+    The dry run must look like a request of the deploy tool, with its field manager and its labels.
+    The stored objects show which tool has applied the manifests last, and how.
     """
 
     stored: Snapshot
     manifests: Manifests
 
     def method_for(self, manifest: Manifest, old: Object | None, method: Method) -> Method:
-        """Return the method with the tool's manager, force and marks."""
+        """Return `method` with the deploy tool's field manager, force flag and added metadata.
+
+        `old` is the manifest's object in the cluster; None if the object is new.
+        """
         deployer = self.manifests.deployer(manifest.key)
-        model = self._model(manifest, old)
-        owners = field_owners(model, self.stored) if model else FieldOwners()
+        example = self._object_that_shows_tool(manifest, old)
+        owners = field_owners(example, self.stored) if example else FieldOwners()
         tool = deployer.tool or owners.deploy_tool
         server_side = method.server_side
         if server_side is None:
@@ -64,51 +74,60 @@ class Senders(Record, dict=True):
             method,
             tool=tool,
             server_side=server_side,
-            manager=tool.manager or applier_of(self.stored.original(model) if model else None),
+            manager=tool.manager or applier_of(self.stored.original(example) if example else None),
             forces_conflicts=not tool.stops_at_conflicts,
-            marks=None if is_hook else _marks(tool, model),
+            marks=None if is_hook else _metadata_added_by(tool, example),
         )
 
-    def _model(self, manifest: Manifest, old: Object | None) -> Object | None:
-        """Return the stored object if it shows its tool, and else a workload deployed with it."""
+    def _object_that_shows_tool(self, manifest: Manifest, old: Object | None) -> Object | None:
+        """Return the stored object from which to read how a manifest was deployed.
+
+        That is `old` if it is a workload or names its tool. Otherwise it is a workload of the
+        same release, application or folder, if the cluster has one.
+        """
         shows_tool = old and deployer_of(old, self.stored).deploy_tool is not UNKNOWN
         if shows_tool or isinstance(old, APPLIED):
             return old
-        return self._workloads.get(self.manifests.deployer(manifest.key).name, old)
+        return self._workload_by_deployer.get(self.manifests.deployer(manifest.key).name, old)
 
     @cached_property
-    def _workloads(self) -> dict[str, Object]:
-        """One stored workload for each release, application or folder."""
-        found: dict[str, Object] = {}
+    def _workload_by_deployer(self) -> dict[str, Object]:
+        """A map from the name of each release, application or folder to a stored workload of it."""
+        workloads: dict[str, Object] = {}
         for item in self.manifests.items:
             is_workload = isinstance(item, APPLIED) and not self.manifests.hook_rules.events(item)
             if is_workload and (old := self.stored.get(type(item), key_of(item))):
-                found.setdefault(self.manifests.deployer(ObjectName.of(item).parts).name, old)
-        return found
+                deployer = self.manifests.deployer(ObjectName.of(item).parts)
+                workloads.setdefault(deployer.name, old)
+        return workloads
 
 
 class Sync(Record, dict=True):
     """Manifests, and the cluster that a tool such as Helm, Argo CD or Flux writes them to."""
 
     stored: Snapshot
+    """The cluster before the manifests are written."""
     manifests: Manifests
     release: Release
+    """The version of Kubernetes that the API server has."""
     base: Manifests | None = None
     """The manifests that were applied last, if they are known."""
     method: Method = Method(may_fill_in=True)
+    """How the manifests are sent, as far as the user has said so or a default applies."""
     tool: DeployTool = UNKNOWN
     """The tool that has deployed the workloads."""
     answered: Mapping[ObjectName, Write] | None = None
-    """The writes, if the server has made them already."""
+    """The result for `writes`, if it is known already; None if the requests have to be replayed."""
     pruned: Collection[Object] = ()
+    """The stored objects that the tool deletes, because the manifests no longer have them."""
 
     @property
     def last(self) -> Snapshot:
-        """The objects of the base; none if there is no base."""
+        """The objects of the manifests that were applied last; empty if `base` is None."""
         return self.base.written if self.base else Snapshot()
 
     def owners(self, item: Object) -> FieldOwners:
-        """Return the owners of a stored object's fields, with the kind of apply that comes next."""
+        """Return who owns a stored object's fields, and whether its next apply is server-side."""
         owners = field_owners(item, self.stored)
         manifest = self.manifests.documents.get(ObjectName.of(item).parts)
         method = self._method_for(manifest, item, owners.deploy_tool) if manifest else self.method
@@ -116,17 +135,21 @@ class Sync(Record, dict=True):
         return owners if server_side is None else replace(owners, server_side=server_side)
 
     def _options(self, manifest: Manifest, old: Object | None) -> ObjectOptions:
+        """Return the options for the deploy tool that an object has, such as Argo CD's Replace."""
         last = self.base.documents.get(manifest.key) if self.base else None
         return ObjectOptions(self.stored, old, manifest.item, last.item if last else None)
 
     def _method_for(self, manifest: Manifest, old: Object | None, tool: DeployTool) -> Method:
-        """Return how a manifest is written. Its own options count, unless the user says how."""
+        """Return how `tool` sends a manifest: with an apply or a replace, server-side or not.
+
+        The object's options can ask for a server-side apply, unless the user has ruled that out.
+        """
         options = self._options(manifest, old)
         method = replace(self.method, replaces=options.has(tool.replace))
         # In a real cluster, the owners of an object's fields show how Flux has applied it.
         is_flux = self.manifests.deployer(manifest.key).is_server_side
-        is_stated = options.has(tool.server_side) or (is_flux and self.stored.assumed_nodes)
-        if is_stated and method.server_side is not False:
+        wants_server_side = options.has(tool.server_side) or (is_flux and self.stored.assumed_nodes)
+        if wants_server_side and method.server_side is not False:
             return replace(method, server_side=not method.replaces, forces_conflicts=True)
         return method
 
@@ -136,42 +159,54 @@ class Sync(Record, dict=True):
 
     @cached_property
     def writes(self) -> Mapping[ObjectName, Write]:
-        """The write of each manifest, also if it is refused. A recreated object has no `old`."""
+        """The write of each manifest, including refused ones.
+
+        If the tool deletes an object and creates it again, the write's `old` is None.
+        """
         if self.answered is not None:
             return self.answered
-        server = self._server()
+        server = self._new_server()
         documents = self.manifests.documents.values()
-        due = (each for each in documents if self.manifests.hook_rules.runs(each.item))
-        in_order = sorted(due, key=lambda each: each.kind not in _POLICIES)
-        writes = dict(self._written(in_order, server))
-        # A later write may have freed a node port, and the tools try again.
-        refused = (each for each in in_order if each.kind == Service.kind_name)
-        again = [each for each in refused if _is_refused(writes.get(ObjectName(*each.key)))]
-        return writes | dict(self._written(again, server))
+        deployed = [
+            manifest for manifest in documents if self.manifests.hook_rules.runs(manifest.item)
+        ]
+        in_order = sorted(deployed, key=lambda manifest: manifest.kind not in _POLICIES)
+        writes = dict(self._write_all(in_order, server))
+        # A later write may have freed the node port of a refused Service, and the tools try again.
+        services = [manifest for manifest in in_order if manifest.kind == Service.kind_name]
+        refused = [
+            service for service in services if _is_refused(writes.get(ObjectName(*service.key)))
+        ]
+        return writes | dict(self._write_all(refused, server))
 
     def written_again(self, names: Collection[ObjectName]) -> dict[ObjectName, Write]:
-        """Return the writes of some manifests alone."""
+        """Replay only the manifests with these names, and return their writes."""
         documents = [self.manifests.documents[name.parts] for name in sorted(names)]
-        return dict(self._written(documents, self._server()))
+        return dict(self._write_all(documents, self._new_server()))
 
     @cached_property
     def _senders(self) -> Senders:
         return Senders(self.stored, self.manifests)
 
-    def _server(self) -> Server:
-        """Return the server. Helm deletes after it has applied, and other tools may do so first."""
+    def _new_server(self) -> Server:
+        """Return a model of the API server that has not received any of the manifests yet."""
         cluster = self.stored
         for item in self.pruned:
             if not isinstance(item, Namespace | Service):
                 cluster = cluster.without_object(type(item), key_of(item))
         server = Server(cluster, self.release)
+        # Helm prunes only after it has applied the manifests. Other tools may prune first.
         server.leaving = () if self.tool.keeps_releases else set(map(ObjectName.of, self.pruned))
-        # A tool creates definitions first, wherever they are in the files.
-        keys = (key for key in self.manifests.documents if key[0] == "CustomResourceDefinition")
-        server.touched = {*map(ObjectName.of, self.pruned), *(ObjectName(*key) for key in keys)}
+        # A tool creates CustomResourceDefinitions first, wherever they are in the files.
+        definitions = [
+            ObjectName(*key)
+            for key in self.manifests.documents
+            if key[0] == "CustomResourceDefinition"
+        ]
+        server.touched = {*map(ObjectName.of, self.pruned), *definitions}
         return server
 
-    def _written(
+    def _write_all(
         self, manifests: Collection[Manifest], server: Server
     ) -> Iterator[tuple[ObjectName, Write]]:
         for manifest in manifests:
@@ -179,6 +214,7 @@ class Sync(Record, dict=True):
                 yield write.name, write
 
     def _write(self, manifest: Manifest, server: Server) -> Write | None:
+        """Send one manifest to `server`. Return None if an option makes the tool skip it."""
         named = as_named(manifest)
         item = manifest.item
         old = server.stored(named)
@@ -201,16 +237,21 @@ class Sync(Record, dict=True):
             method = replace(method, sent_as=self._senders.method_for(manifest, old, method))
         if not self.manifests.hook_rules.deletes_first(item):
             write = server.apply(named, method, last.value if last else None)
-            is_fixed = any(each.fault is ValidationFault.COMBINATION for each in write.refusals)
-            if not (options.has(tool.force) and (is_fixed or method.replaces)):
+            # An immutable field, for example, cannot be updated.
+            cannot_update = any(
+                refusal.fault is ValidationFault.COMBINATION for refusal in write.refusals
+            )
+            recreates = options.has(tool.force) and (cannot_update or method.replaces)
+            if not recreates:
                 return write
-        with suppress(RefusedError):  # such as the namespace default
+        # The tool deletes the object and creates it again.
+        with suppress(RefusedError):  # some objects cannot be deleted, like the namespace "default"
             server.delete(named)
         return server.apply(named, method)
 
 
 def as_named(manifest: Manifest) -> Named:
-    """Return a manifest as a request names it."""
+    """Return a manifest as the subject of a request: its kind, name, namespace and content."""
     kind = kind_in(manifest.api_version, manifest.kind)
     value = manifest.value
     if kind.name == Node.kind_name:  # otherwise a manifest could add a node with any capacity
@@ -219,7 +260,7 @@ def as_named(manifest: Manifest) -> Named:
 
 
 def recreated_claims(writes: Iterable[Write], stored: Snapshot) -> list[PersistentVolumeClaim]:
-    """Return the stored claims that a tool deletes in order to create them anew."""
+    """Return the stored PersistentVolumeClaims that the writes delete and create again."""
     created = (write.new for write in writes if write.old is None)
     keys = (key_of(item) for item in created if isinstance(item, PersistentVolumeClaim))
     return [claim for key in keys if (claim := stored.get(PersistentVolumeClaim, key))]
@@ -238,10 +279,15 @@ def _is_refused(write: Write | None) -> bool:
     return write is not None and bool(write.refusals)
 
 
-def _marks(tool: DeployTool, model: Object | None) -> Value:
-    """Return the labels and annotations that a tool adds, with the values that `model` has."""
-    labels, annotations = (
-        {key: text for key, text in stored.items() if key in tool.marks}
-        for stored in ((model.labels, model.metadata.annotations) if model else ({}, {}))
-    )
+def _metadata_added_by(tool: DeployTool, example: Object | None) -> Value:
+    """Return the labels and annotations that a tool adds to the objects that it deploys.
+
+    Their values are copied from `example`, a stored object that the tool has deployed.
+    """
+    if not example:
+        return {"labels": dict(tool.labels), "annotations": {}}
+    labels = {key: text for key, text in example.labels.items() if key in tool.marks}
+    annotations = {
+        key: text for key, text in example.metadata.annotations.items() if key in tool.marks
+    }
     return {"labels": labels | dict(tool.labels), "annotations": annotations}

@@ -1,4 +1,9 @@
-"""Makes a `Target` of each workload in the manifests."""
+"""Finds the workloads that a set of manifests creates or changes.
+
+Each becomes a `Target`: the workload after the deployment, compared with its version in the
+cluster. A workload can be affected without having a manifest. For example, a changed autoscaler may
+resize it, or Reloader may restart it because its ConfigMap changes.
+"""
 
 from collections.abc import Iterable, Iterator
 from typing import cast
@@ -40,88 +45,103 @@ from kschedx.model.snapshot.snapshot import Snapshot, key_of
 
 
 def targets(sync: Sync, others: Iterable[Target] = ()) -> tuple[Target, ...]:
-    """Return the workloads and bare pods of the manifests, and `others`, by wave and place."""
+    """Return a target for each workload and bare pod that the manifests write or affect.
+
+    `others` are further targets to include. The result is sorted by Argo CD's sync wave, and then
+    by position in the files.
+    """
     manifests = sync.manifests
     workloads = [
-        _target(manifest, sync)
+        _target_of_manifest(manifest, sync)
         for kind in WITH_PODS
         for manifest in manifests.objects.all(kind).values()
     ]
     workloads = list(_with_referenced_templates(workloads, sync.stored))
     workloads = [
         replace(target, unread=unread_owner(target.item, sync.stored))
-        for target in _autoscaled(workloads, Scalers(sync))
+        for target in _apply_autoscalers(workloads, Scalers(sync))
     ]
-    workloads = _with_reloaded(workloads, sync)
+    workloads = _add_reloader_restarts(workloads, sync)
     workloads += (*_next_jobs(sync), *others)
-    places = {(kind.kind_name, key): n for n, (kind, key) in enumerate(manifests.written.sources)}
+    positions = {
+        (kind.kind_name, key): position
+        for position, (kind, key) in enumerate(manifests.written.sources)
+    }
 
-    def order(target: Target) -> tuple[int, int]:
-        return manifests.wave(target.shown.parts)[1], places.get(_key(target.shown), 0)
+    def sort_key(target: Target) -> tuple[int, int]:
+        _phase, wave = manifests.wave(target.shown.parts)
+        return wave, positions.get(_kind_and_key(target.shown), 0)
 
-    return tuple(sorted(workloads, key=order))
+    return tuple(sorted(workloads, key=sort_key))
 
 
 def _with_referenced_templates(written: list[Target], stored: Snapshot) -> Iterator[Target]:
-    """Yield the targets, with the templates that workloads take from others, as by `workloadRef`.
+    """Yield the targets, with the pod templates filled in that they take from other workloads.
 
-    A stored workload becomes a target too if the manifests change the template that it uses.
+    For example, an Argo Rollout with `workloadRef` uses the template of a Deployment. A stored
+    workload becomes a target too if the manifests change the template that it uses.
     """
-    places = {target.owner: target.place for target in written}
-    referring = (item for kind in ROLLED_OUT for item in stored.all(kind).values())
-    others = [
-        Target(item, item, ObjectName.of(item), places.get(source), SAME)
-        for item in referring
-        if Owner.of(item) not in places and (source := template_source_of(item))
+    place_by_owner = {target.owner: target.place for target in written}
+    stored_workloads = (item for kind in ROLLED_OUT for item in stored.all(kind).values())
+    referring = [
+        Target(item, item, ObjectName.of(item), place_by_owner.get(source), SAME)
+        for item in stored_workloads
+        if Owner.of(item) not in place_by_owner and (source := template_source_of(item))
     ]
     after = stored.with_objects(workloads_of(written))
-    for target in (*written, *others):
+    for target in (*written, *referring):
         item = target.workload and with_referenced_template(target.workload, after)
         if item is not None and item != target.item:
             yield replace(target, item=item, change=difference_of(target.before, item))
-        elif target.owner in places:
+        elif target.owner in place_by_owner:
             yield target
 
 
-def _with_reloaded(written: list[Target], sync: Sync) -> list[Target]:
-    """Add the restarts by Reloader, unless a workload rolls out anyway."""
-    found = {target.owner: target for target in written}
+def _add_reloader_restarts(written: list[Target], sync: Sync) -> list[Target]:
+    """Return the targets, with the rollouts that Reloader starts for changed ConfigMaps or Secrets.
+
+    A workload that is new or rolls out anyway stays as it is.
+    """
+    by_owner = {target.owner: target for target in written}
     cluster = sync.stored.with_objects(workloads_of(written))
-    for write in (each for each in sync.writes.values() if changes_data(each)):
+    for write in filter(changes_data, sync.writes.values()):
         for item in reloaded_by(write, cluster):
             place = sync.manifests.documents[write.name.parts].source
-            target = found.get(Owner.of(item)) or Target(
-                item, item, ObjectName.of(item), place, SAME
-            )
+            target = by_owner.get(Owner.of(item))
+            if target is None:
+                target = Target(item, item, ObjectName.of(item), place, SAME)
             if target.change in (SAME, SCALED):
                 restarted = with_restart_annotation(item)
-                found[target.owner] = replace(
+                by_owner[target.owner] = replace(
                     target, item=restarted, change=CHANGED, reload=write.name
                 )
-    return list(found.values())
+    return list(by_owner.values())
 
 
-def _key(name: ObjectName) -> tuple[str, str]:
+def _kind_and_key(name: ObjectName) -> tuple[str, str]:
     return name.kind, f"{name.namespace}/{name.name}"
 
 
-def _target(manifest: Object, sync: Sync) -> Target:
+def _target_of_manifest(manifest: Object, sync: Sync) -> Target:
+    """Compare the manifest of a workload or a bare pod with its object in the cluster."""
     before = sync.stored.get(type(manifest), key_of(manifest))
     write = sync.write_of(manifest)
     name = ObjectName.of(manifest)
     place = sync.manifests.source(manifest)
-    if write is None and before is not None:
+    if write is None and before is not None:  # the deploy tool skips this manifest
         return Target(before, before, name, place, SAME)
     problems = write.refusals if write else []
-    refused = tuple(each for each in problems if each.fault is ValidationFault.COMBINATION)
+    refused = tuple(problem for problem in problems if problem.fault is ValidationFault.COMBINATION)
     if write is None or write.old is None or before is None:
+        # The object is new, or the tool deletes it and creates it again.
         item = apply_defaults(manifest, sync.release)
         if isinstance(item, Workload) and write and isinstance(write.new, Workload):
             item = item.with_templates_of(write.new)
         return Target(item, None, name, place, NEW, refused, replaces=before)
+    # An update gives no new pod to a bare pod, nor to a Job if the update is refused.
     keeps_pods = runs_to_completion(before) and (problems or isinstance(before, Pod))
     item = write.item if write.changes_spec and not keeps_pods else before
-    stops = any(each.fault is ValidationFault.CONFLICT for each in problems)
+    has_conflict = any(problem.fault is ValidationFault.CONFLICT for problem in problems)
     return Target(
         item,
         before,
@@ -129,25 +149,29 @@ def _target(manifest: Object, sync: Sync) -> Target:
         place,
         difference_of(before, item),
         refused,
-        tuple(field.removeprefix("spec.") for field in write.overwrites),
-        sync.owners(before).deploy_tool.stops_at_conflicts if stops else "",
+        overwrites=tuple(field.removeprefix("spec.") for field in write.overwrites),
+        conflicts=sync.owners(before).deploy_tool.stops_at_conflicts if has_conflict else "",
     )
 
 
-def _autoscaled(written: list[Target], scalers: Scalers) -> Iterator[Target]:
-    """Yield the targets, each with the number of replicas at which its autoscaler ends.
+def _apply_autoscalers(written: list[Target], scalers: Scalers) -> Iterator[Target]:
+    """Yield the targets, each with the number of replicas at which its autoscaler settles.
 
     A stored workload becomes a target too if an autoscaler of the manifests changes its size.
     """
-    yield from (_scaled(target, scalers) for target in written)
+    yield from (_apply_autoscaler(target, scalers) for target in written)
     owners = {target.owner for target in written}
     for item, place in scalers.stored_workloads():
         target = Target(item, item, ObjectName.of(item), place, SAME)
-        if target.owner not in owners and (target := _scaled(target, scalers)).item is not item:
-            yield target
+        if target.owner in owners:
+            continue
+        scaled = _apply_autoscaler(target, scalers)
+        if scaled.item is not item:
+            yield scaled
 
 
-def _scaled(target: Target, scalers: Scalers) -> Target:
+def _apply_autoscaler(target: Target, scalers: Scalers) -> Target:
+    """Return a target with the number of replicas at which its autoscaler, if any, settles."""
     item = target.item
     before = target.before
     if not isinstance(item, Scalable):
@@ -157,7 +181,7 @@ def _scaled(target: Target, scalers: Scalers) -> Target:
         return replace(target, scaling=scaling)
     sized: Object = item.with_replicas(scaling.final)
     if before is not None and sized == before:
-        sized = before
+        sized = before  # `difference_of` and others recognize an unchanged workload by identity
     return replace(target, item=sized, change=difference_of(before, sized), scaling=scaling)
 
 

@@ -1,7 +1,12 @@
-"""Turns the operators' custom resources in the manifests into workloads that the rules can check.
+"""Turns the operators' custom resources in the manifests into workloads that can be simulated.
 
-A new resource gets pods that are derived from its fields. A changed one has the change applied to
-its running pods.
+It answers "will the pods of this Kafka or Elasticsearch still run after my change?". A new resource
+gets pods that are derived from its fields. For a changed one, the change is applied to its running
+pods. Either way, the workload is a `NamedPods`, in which each pod has its own template.
+
+A `PodSet` is the equal pods that one part of a resource asks for, such as a node set. A "whole" is
+the resource that others belong to, as KafkaNodePools belong to a Kafka; most resources are their
+own whole. What cannot be derived is explained to the user in `ResourceChange.gap`.
 """
 
 from __future__ import annotations
@@ -33,6 +38,7 @@ from kschedx.changes.deploy.target import CHANGED, NEW, SAME, SCALED, Target, Wo
 from kschedx.model.api.meta import ObjectMeta, OwnerReference
 from kschedx.model.api.optional import QUEUE_LABEL
 from kschedx.model.api.pod import Pod, PodTemplate
+from kschedx.model.api.validation import InvalidField
 from kschedx.model.api.workloads.named_pod import NamedPod
 from kschedx.model.api.workloads.named_pods import NamedPods
 from kschedx.model.api.workloads.statefulset import StatefulSet
@@ -53,14 +59,17 @@ from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.simulate.named_pods import MAX_SET_SIZE, named_pods, replacement_for
 
 _Sets = Mapping[str, PodSet]
-"""Sets of pods by their prefix."""
+"""Pod sets by their `prefix`, which is the name of their pods without the number."""
 
 MAX_STAGES: Final = 30
-"""Maximum number of different pods that are checked for one run. Each takes a simulation."""
+"""Maximum number of different pods that are checked for a run, such as an Argo Workflow.
+
+Each of them takes a simulation.
+"""
 
 
 def resource_changes(sync: Sync) -> tuple[ResourceChange, ...]:
-    """Compare each custom resource of the manifests with the cluster."""
+    """Compare the manifests' custom resources with the cluster. Return a change for each whole."""
     groups: dict[tuple[str, Operated], list[CustomResource]] = {}
     for item in resources_in(sync.manifests.objects):
         groups.setdefault((item.namespace, whole_of(item)), []).append(item)
@@ -76,142 +85,190 @@ class _Planner:
         self._sync = sync
         self._cluster = sync.stored
         self._workloads = {Owner.of(item): item for item in named_pods(self._cluster)}
-        self._taken = set(self._cluster.all(Pod))
-        self._pods: dict[tuple[str, Operated | Owner], list[Pod]] = {}
+        self._used_pod_keys = set(self._cluster.all(Pod))
+        self._pods_by_owner: dict[tuple[str, Operated | Owner], list[Pod]] = {}
+        """The pods by namespace and custom resource, or else by namespace and direct owner."""
         for pod in self._cluster.all(Pod).values():
-            owner = pod.metadata.controller
-            if owner is not None and not pod.terminal:
-                direct = Owner(owner.kind, "", owner.name)
-                for top in operators_of_pod(pod, self._cluster) or (direct,):
-                    self._pods.setdefault((pod.namespace, top), []).append(pod)
+            controller = pod.metadata.controller
+            if controller is not None and not pod.terminal:
+                direct_owner = Owner(controller.kind, "", controller.name)
+                for owner in operators_of_pod(pod, self._cluster) or (direct_owner,):
+                    self._pods_by_owner.setdefault((pod.namespace, owner), []).append(pod)
 
     def plan(self, whole: Operated, written: Sequence[CustomResource]) -> ResourceChange:
+        """Return what happens to the pods of `whole`.
+
+        `written` are the manifests of that resource and of its parts.
+        """
         namespace = written[0].namespace
-        known = (self._sync.last, self._cluster)
-        old = {
+        old = self._old_resources(whole, namespace)
+        new = old | {ObjectName.of(item): self._resource_after_apply(item) for item in written}
+
+        def is_same(item: CustomResource) -> bool:
+            before = old.get(ObjectName.of(item))
+            after = new[ObjectName.of(item)]
+            return before is not None and (before.spec, before.stop) == (after.spec, after.stop)
+
+        # Findings name the first resource, so put changed ones first, and a whole before its parts.
+        in_order = sorted(written, key=lambda item: (is_same(item), item.kind != whole.kind))
+        change = ResourceChange(tuple(in_order))
+        sets = pod_sets_of(list(new.values()), whole)
+        old_sets = {pod_set.prefix: pod_set for pod_set in pod_sets_of(list(old.values()), whole)}
+        pods = self._existing_pods(whole, written[0], sets)
+        metadata = ObjectMeta(name=whole.name, namespace=namespace)
+        empty = NamedPods(metadata=metadata, group=whole.group, resource_kind=whole.kind, pods=())
+        # `before` is None if there are no pods yet, or if their replacement is not modelled.
+        before = self._workloads.get(Owner.of(empty))
+        workload_pod_names = {pod.name for pod in before.pods} if before else set()
+        is_run = (whole.group, whole.kind) in STAGES  # such as an Argo Workflow, whose pods finish
+        staying = [] if is_run else list(_pods_outside_shrinking_sets(pods, sets, old_sets))
+        other_pods = tuple(pod.key for pod in staying if pod.name not in workload_pod_names)
+        change = replace(change, other_pods=other_pods)
+
+        # Stop if the operator refuses the change or is paused, or if the pods cannot be derived.
+        pause = next(filter(None, (item.pause for item in new.values())), "")
+        resumes = not pause and any(item.pause for item in old.values())
+        unchanged = all(map(is_same, written)) and not resumes
+        if not unchanged and (refused := _first_refused_request(sets)):
+            return replace(change, refused=refused, without_target=CHANGED if old else NEW)
+        pause_gap = f"{pause}, so the change is not rolled out" if pause else ""
+        if gap := pause_gap or _why_pods_are_unknown(written, sets, old_sets, has_pods=bool(pods)):
+            return change if unchanged else replace(change, gap=gap)
+
+        exists = all(self._cluster.get(type(item), key_of(item)) for item in written)
+        suspension = next(filter(None, (pod_set.suspension for pod_set in sets)), "")
+        difference: WorkloadDifference = CHANGED if suspension and not unchanged else SAME
+        change = replace(
+            change, suspension=suspension, without_target=difference if exists or pods else NEW
+        )
+        if not (unchanged and exists):
+            change = replace(change, gap=_why_partly_modelled(sets, old_sets, pods))
+        if before is not None:
+            return self._plan_existing_workload(change, before, pods, old_sets, sets)
+        if unchanged and exists:
+            return change
+        if is_run:
+            return self._plan_run(change, empty, new[change.shown], pods)
+        if not pods and (stage := overcommitted_machine(sets)):
+            return replace(change, stages=(self._plan_stage(change, empty, stage),))
+        return self._plan_new_pods(change, empty, pods, old_sets, sets)
+
+    def _old_resources(self, whole: Operated, namespace: str) -> dict[ObjectName, CustomResource]:
+        """Return `whole` and its parts as they are before the change.
+
+        A resource is taken from the cluster, or else from the manifests that were applied last.
+        """
+        return {
             ObjectName.of(item): item
-            for snapshot in known
+            for snapshot in (self._sync.last, self._cluster)
             for item in resources_in(snapshot)
             if item.namespace == namespace and whole_of(item) == whole
         }
-        new = old | {ObjectName.of(item): self._applied(item) for item in written}
 
-        def order(item: CustomResource) -> tuple[bool, bool]:
-            before = old.get(ObjectName.of(item))
-            after = new[ObjectName.of(item)]
-            same = before is not None and (before.spec, before.stop) == (after.spec, after.stop)
-            return same, item.kind != whole.kind
+    def _existing_pods(
+        self, whole: Operated, resource: CustomResource, sets: Sequence[PodSet]
+    ) -> list[Pod]:
+        """Return the cluster's pods of `whole`. `resource` is its manifest or that of a part."""
+        # If the snapshot lacks a pod's StatefulSet, only the set's name links the pod to `whole`.
+        stateful_sets = [Owner(StatefulSet.kind_name, "", pod_set.prefix) for pod_set in sets]
+        owners: list[Operated | Owner] = [whole, *stateful_sets, *self._child_resources(resource)]
+        pods: list[Pod] = []
+        for owner in owners:
+            pods += self._pods_by_owner.get((resource.namespace, owner), ())
+        return pods
 
-        change = ResourceChange(tuple(sorted(written, key=order)))
-        sets = pod_sets_of(list(new.values()), whole)
-        was = {pod_set.prefix: pod_set for pod_set in pod_sets_of(list(old.values()), whole)}
-        # Without its StatefulSet in the snapshot, only that one's name links a pod to the resource.
-        keys: tuple[Operated | Owner, ...] = (
-            whole,
-            *(Owner(StatefulSet.kind_name, "", pod_set.prefix) for pod_set in sets),
-        )
-        keys += tuple(self._children(written[0]))
-        pods = [pod for key in keys for pod in self._pods.get((namespace, key), ())]
-        metadata = ObjectMeta(name=whole.name, namespace=namespace)
-        empty = NamedPods(metadata=metadata, group=whole.group, resource_kind=whole.kind, pods=())
-        before = self._workloads.get(Owner.of(empty))
-        names = {pod.name for pod in before.pods} if before else set()
-        is_run = (whole.group, whole.kind) in STAGES
-        shrinking = [pod_set for pod_set in sets if _shrinks(pod_set, was)]
-        stay = (p for p in pods if not (is_run or any(s.has(p.name, p.labels) for s in shrinking)))
-        change = replace(change, other_pods=tuple(p.key for p in stay if p.name not in names))
-        pause = next(filter(None, (item.pause for item in new.values())), "")
-        resumes = not pause and any(item.pause for item in old.values())
-        unchanged = all(order(item)[0] for item in written) and not resumes
-        refusals = (refused_request(pod_set.place) for pod_set in sets if not unchanged)
-        if refused := next(filter(None, refusals), None):
-            return replace(change, refused=refused, without_target=CHANGED if old else NEW)
-        paused = pause and f"{pause}, so the change is not rolled out"
-        if reason := paused or _why_unknown(written, sets, was, has_pods=bool(pods)):
-            return change if unchanged else replace(change, gap=reason)
-        exists = all(self._cluster.get(type(item), key_of(item)) for item in written)
-        suspension = next(filter(None, (pod_set.suspension for pod_set in sets)), "")
-        kind: WorkloadDifference = CHANGED if suspension and not unchanged else SAME
-        change = replace(
-            change, suspension=suspension, without_target=kind if exists or pods else NEW
-        )
-        if not (unchanged and exists):
-            change = replace(change, gap=_why_partly(sets, was, pods))
-        if before is None:
-            if unchanged and exists:
-                return change
-            if is_run:
-                return self._run(change, empty, new[change.shown], pods)
-            if not pods and (stage := overcommitted_machine(sets)):
-                return replace(change, stages=(self._planned(change, empty, stage),))
-            return self._without_rollout(change, empty, pods, was, sets)
-        named = (pod for pod in pods if pod.name in names)  # and no helpers, such as a pooler
-        parts = {
-            operated.kind for pod in named for operated in operators_of_pod(pod, self._cluster)[:1]
-        }
-        if parts <= {pod_set.place.resource.kind for pod_set in sets}:
-            return self._with_rollout(change, before, was, sets)
-        return self._without_parts(change, before, was, replace(sets[0], replicas=before.replicas))
+    def _plan_existing_workload(
+        self,
+        change: ResourceChange,
+        before: NamedPods,
+        pods: Sequence[Pod],
+        old_sets: _Sets,
+        sets: Sequence[PodSet],
+    ) -> ResourceChange:
+        """Plan the rollout of the workload `before`. `pods` are all pods of its resource."""
+        names = {pod.name for pod in before.pods}
+        kinds_with_pods = set()
+        for pod in pods:
+            # A pod that is not in the workload is a helper, such as a connection pooler.
+            if pod.name in names and (resources := operators_of_pod(pod, self._cluster)):
+                kinds_with_pods.add(resources[0].kind)
+        known_kinds = {pod_set.place.resource.kind for pod_set in sets}
+        if kinds_with_pods <= known_kinds:
+            return self._plan_rollout(change, before, old_sets, sets)
+        all_pods = replace(sets[0], replicas=before.replicas)
+        return self._plan_with_unread_parts(change, before, old_sets, all_pods)
 
-    def _children(self, item: CustomResource) -> Iterator[Operated]:
-        """Yield the resources that own pods for this one, such as a RayJob's RayCluster."""
-        if child := ResourcePart(item).rules.child:
-            name = re.compile(re.escape(item.name) + child[2])
-            for namespace, top in self._pods:
-                is_child = isinstance(top, Operated) and (top.group, top.kind) == child[:2]
-                if is_child and namespace == item.namespace and name.fullmatch(top.name):
-                    yield Operated(child[0], child[1], top.name)
+    def _child_resources(self, item: CustomResource) -> Iterator[Operated]:
+        """Yield the resources that own pods on behalf of `item`, such as a RayJob's RayCluster."""
+        child = ResourcePart(item).rules.child
+        if not child:
+            return
+        group, kind, suffix_pattern = child
+        name_pattern = re.compile(re.escape(item.name) + suffix_pattern)
+        for namespace, owner in self._pods_by_owner:
+            has_kind = isinstance(owner, Operated) and (owner.group, owner.kind) == (group, kind)
+            if has_kind and namespace == item.namespace and name_pattern.fullmatch(owner.name):
+                yield Operated(group, kind, owner.name)
 
-    def _run(
+    def _plan_run(
         self, change: ResourceChange, empty: NamedPods, item: CustomResource, pods: Sequence[Pod]
     ) -> ResourceChange:
-        """Plan each stage of a run whose pods differ from those of the stages before it."""
+        """Plan a run such as an Argo Workflow, whose pods start in stages.
+
+        Of several stages with equal pods, only the first is planned. `pods` are the run's existing
+        pods, and `empty` is its workload without any pod.
+        """
         if pods and item.kind != "CronWorkflow":
             return replace(change, gap="a run with this name has already started")
         if item.value("suspend"):
             return change
+        # Each part is a stage, or a clause on something that cannot be derived.
         parts = list(STAGES[item.group, item.kind](item))
-        left_out = list(dict.fromkeys(part for part in parts if isinstance(part, str)))
-        different: dict[str, RunStage] = {}
-        for stage in (part for part in parts if isinstance(part, RunStage) and part.pods.replicas):
-            different.setdefault(repr((stage.pods.spec, stage.doubt)), stage)
-        if len(different) > MAX_STAGES:
-            left_out.append(f"only {MAX_STAGES} of its different pods were simulated")
-        first = islice(different.values(), MAX_STAGES)
-        stages = tuple(self._planned(change, empty, stage) for stage in first)
-        more = f" (and {len(left_out) - 1} more)" if left_out[1:] else ""
-        return replace(change, stages=stages, gap="".join(left_out[:1]) + more)
+        gaps = list(dict.fromkeys(part for part in parts if isinstance(part, str)))
+        distinct_stages: dict[str, RunStage] = {}
+        for part in parts:
+            if isinstance(part, RunStage) and part.pods.replicas:
+                distinct_stages.setdefault(repr((part.pods.spec, part.doubt)), part)
+        if len(distinct_stages) > MAX_STAGES:
+            gaps.append(f"only {MAX_STAGES} of its different pods were simulated")
+        first_stages = islice(distinct_stages.values(), MAX_STAGES)
+        stages = tuple(self._plan_stage(change, empty, stage) for stage in first_stages)
+        gap = gaps[0] if gaps else ""
+        if len(gaps) > 1:
+            gap += f" (and {len(gaps) - 1} more)"
+        return replace(change, stages=stages, gap=gap)
 
-    def _planned(self, change: ResourceChange, empty: NamedPods, stage: RunStage) -> PlannedStage:
-        def planned(pods: PodSet) -> ResourceChange:
-            return self._without_rollout(change, empty, (), {}, [pods])
+    def _plan_stage(
+        self, change: ResourceChange, empty: NamedPods, stage: RunStage
+    ) -> PlannedStage:
+        """Turn the pods of a stage, and those of its best case, into workloads."""
 
-        best = planned(stage.best_case) if stage.best_case else None
-        return PlannedStage(stage, planned(stage.pods), best)
+        def plan_set(pod_set: PodSet) -> ResourceChange:
+            return self._plan_new_pods(change, empty, (), {}, [pod_set])
 
-    def _without_parts(
-        self, change: ResourceChange, before: NamedPods, was: _Sets, pods: PodSet
+        best_case = plan_set(stage.best_case) if stage.best_case else None
+        return PlannedStage(stage, plan_set(stage.pods), best_case)
+
+    def _plan_with_unread_parts(
+        self, change: ResourceChange, before: NamedPods, old_sets: _Sets, pod_set: PodSet
     ) -> ResourceChange:
-        """Roll out a resource whose parts were not read.
+        """Plan the rollout of a resource whose parts, such as KafkaNodePools, were not read.
 
-        Only its image is sure to reach their pods.
+        Only a new image or version is sure to reach the pods. The parts may override anything else.
         """
-        old = was.get(pods.prefix)
+        old = old_sets.get(pod_set.prefix)
+        old_without_image = old and replace(old, image="", version="")
+        new_without_image = replace(pod_set, image="", version="")
         if any(
-            changed_template(
-                pod.template,
-                old and replace(old, image="", version=""),
-                replace(pods, image="", version=""),
-            )
-            != pod.template
+            changed_template(pod.template, old_without_image, new_without_image) != pod.template
             for pod in before.pods
         ):
             return replace(
                 change, gap="its node pools were not read, and they may override the change"
             )
-        return self._with_rollout(change, before, was, [pods])
+        return self._plan_rollout(change, before, old_sets, [pod_set])
 
-    def _applied(self, item: CustomResource) -> CustomResource:
+    def _resource_after_apply(self, item: CustomResource) -> CustomResource:
         """Return the resource as the cluster stores it after its manifest is applied."""
         stored = self._cluster.get(type(item), key_of(item))
         write = self._sync.write_of(item)
@@ -221,150 +278,182 @@ class _Planner:
         metadata = replace(item.metadata, labels=new.labels, annotations=annotations)
         return replace(item, metadata=metadata, spec=new.spec)
 
-    def _with_rollout(
-        self, change: ResourceChange, before: NamedPods, was: _Sets, sets: Sequence[PodSet]
+    def _plan_rollout(
+        self, change: ResourceChange, before: NamedPods, old_sets: _Sets, sets: Sequence[PodSet]
     ) -> ResourceChange:
         """Apply the change to the running pods, and add or remove pods as the replicas ask."""
-        item, blamed = before, dict[str, PodSet]()
-        kept = {pod_set.prefix for pod_set in sets if pod_set.replicas}
-        removed = [
-            pod_set for pod_set in was.values() if pod_set.replicas and pod_set.prefix not in kept
+        kept_sets = [pod_set for pod_set in sets if pod_set.replicas]
+        kept_prefixes = {pod_set.prefix for pod_set in kept_sets}
+        removed_sets = [
+            old_set
+            for old_set in old_sets.values()
+            if old_set.replicas and old_set.prefix not in kept_prefixes
         ]
-        if removed and not kept:
+        if removed_sets and not kept_sets:
             return replace(change, gap="the removal of all its pods is not simulated")
-        staying = {
-            pod.name for pod_set in sets if pod_set.replicas for pod in _members(before, pod_set)
-        }
-        gone = {pod.name for pod_set in removed for pod in _members(before, pod_set)} - staying
-        change = replace(change, removed=tuple(sorted(gone)))
-        for pods in sets:
-            old = was.get(pods.prefix)
-            members = _members(item, pods)
-            changed = {
-                p.name: p.with_template(changed_template(p.template, old, pods)) for p in members
-            }
-            first = next((pod for pod in members if pod != changed[pod.name]), None)
-            if first is not None:
-                fields = changed_fields(first.template, changed[first.name].template, pods)
-                change = replace(change, triggers=(*change.triggers, *fields))
-            grows = pods.replicas > max(len(members), 0 if old is None else old.replicas)
-            if first is not None or grows:
-                item = replace(item, pods=tuple(changed.get(pod.name, pod) for pod in item.pods))
-                change, item = self._resized(change, item, pods)
-                blamed |= {pod.name: pods for pod in _members(item, pods)}
-            elif _shrinks(pods, was):
-                change, item = self._resized(change, item, pods)
-        if not item.pods:
-            return change
-        was_there = {pod.name: pod for pod in before.pods}
-        differs = any(was_there.get(pod.name, pod) != pod for pod in item.pods)
-        versions = {pod_set.version for pod_set in (*was.values(), *sets)} - {""}
-        differs |= bool(blamed) and len(versions) > 1  # a new set may be the first to get it
-        kind: WorkloadDifference = CHANGED if differs else SCALED if blamed else SAME
-        item = item.selecting(blamed) if blamed else item
-        return self._with_target(replace(change, sets=blamed), item, before, kind)
+        removed_pods = _pod_names_in_sets(before, removed_sets) - _pod_names_in_sets(
+            before, kept_sets
+        )
+        change = replace(change, removed=tuple(sorted(removed_pods)))
 
-    def _resized(
-        self, change: ResourceChange, item: NamedPods, pod_set: PodSet
+        workload = before
+        # The set of each pod, by the pod's name, for the sets that change or grow.
+        set_by_pod: dict[str, PodSet] = {}
+        for pod_set in sets:
+            old = old_sets.get(pod_set.prefix)
+            members = _pods_in_set(workload, pod_set)
+            updated = {
+                pod.name: pod.with_template(changed_template(pod.template, old, pod_set))
+                for pod in members
+            }
+            outdated = next((pod for pod in members if pod != updated[pod.name]), None)
+            if outdated is not None:
+                fields = changed_fields(outdated.template, updated[outdated.name].template, pod_set)
+                change = replace(change, triggers=(*change.triggers, *fields))
+            grows = pod_set.replicas > max(len(members), 0 if old is None else old.replicas)
+            if outdated is not None or grows:
+                pods = tuple(updated.get(pod.name, pod) for pod in workload.pods)
+                change, workload = self._resize_set(change, replace(workload, pods=pods), pod_set)
+                set_by_pod |= {pod.name: pod_set for pod in _pods_in_set(workload, pod_set)}
+            elif _shrinks(pod_set, old_sets):
+                change, workload = self._resize_set(change, workload, pod_set)
+        if not workload.pods:
+            return change
+
+        old_pods = {pod.name: pod for pod in before.pods}
+        replaces_pods = any(old_pods.get(pod.name, pod) != pod for pod in workload.pods)
+        versions = {pod_set.version for pod_set in (*old_sets.values(), *sets)} - {""}
+        # A new set may be the first to get a new version. That is a rollout, and not only growth.
+        changes_version = bool(set_by_pod) and len(versions) > 1
+        difference: WorkloadDifference = SCALED if set_by_pod else SAME
+        if replaces_pods or changes_version:
+            difference = CHANGED
+        if set_by_pod:
+            workload = workload.selecting(set_by_pod)
+        return self._with_target(replace(change, sets=set_by_pod), workload, before, difference)
+
+    def _resize_set(
+        self, change: ResourceChange, workload: NamedPods, pod_set: PodSet
     ) -> tuple[ResourceChange, NamedPods]:
-        """Give a set its number of pods. StatefulSets do that themselves, with their claims."""
-        owners = {pod.controller.name: pod.controller.kind for pod in _members(item, pod_set)}
+        """Return the change and the workload after one set gets its wanted number of pods.
+
+        If StatefulSets own the pods, these are resized, so that new pods also get volume claims.
+        """
+        owner_kinds = {
+            pod.controller.name: pod.controller.kind for pod in _pods_in_set(workload, pod_set)
+        }
         stateful_sets = [
             name
-            for name, kind in owners.items()
+            for name, kind in owner_kinds.items()
             if kind == StatefulSet.kind_name
-            and self._cluster.get(StatefulSet, f"{item.namespace}/{name}")
+            and self._cluster.get(StatefulSet, f"{workload.namespace}/{name}")
         ]
-        for name in stateful_sets if pod_set.replicas else ():
-            item = item.with_set_size(name, min(pod_set.replicas // pod_set.shards, MAX_SET_SIZE))
-        row = replacement_for(item)
-        # An operator removes the highest numbers first, and a primary last.
+        if pod_set.replicas:
+            for name in stateful_sets:
+                size = min(pod_set.replicas // pod_set.shards, MAX_SET_SIZE)
+                workload = workload.with_set_size(name, size)
+        replacement = replacement_for(workload)
+        # Pods at the end are removed. An operator removes the highest numbers first, and a primary
+        # last. Sorting by length puts "db-9" before "db-10".
         members = sorted(
-            _members(item, pod_set), key=lambda p: (-row.rank_of(p.labels), len(p.name), p.name)
+            _pods_in_set(workload, pod_set),
+            key=lambda pod: (-replacement.rank_of(pod.labels), len(pod.name), pod.name),
         )
-        surplus = {pod.name for pod in members[pod_set.replicas :] if not stateful_sets}
-        self._taken.update(f"{item.namespace}/{pod.name}" for pod in members)
-        like = members[-1].template if members else None
-        change, added = self._add(change, pod_set, pod_set.replicas - len(members), like)
-        if like is None and item.pods:
-            running = item.pods[0].template
+        surplus = set() if stateful_sets else {pod.name for pod in members[pod_set.replicas :]}
+        self._used_pod_keys.update(f"{workload.namespace}/{pod.name}" for pod in members)
+        example = members[-1].template if members else None
+        change, added = self._make_pods(change, pod_set, pod_set.replicas - len(members), example)
+        if example is None and workload.pods:
+            # The set is new, so its image is taken from a pod of another set.
+            running = workload.pods[0].template
             added = [
-                replace(p, template=with_image_like(p.template, running, pod_set)) for p in added
+                replace(pod, template=with_image_like(pod.template, running, pod_set))
+                for pod in added
             ]
-        return change, replace(
-            item, pods=(*(p for p in item.pods if p.name not in surplus), *added)
-        )
+        kept = [pod for pod in workload.pods if pod.name not in surplus]
+        return change, replace(workload, pods=(*kept, *added))
 
-    def _without_rollout(
+    def _plan_new_pods(
         self,
         change: ResourceChange,
         empty: NamedPods,
         running: Sequence[Pod],
-        was: _Sets,
+        old_sets: _Sets,
         sets: Sequence[PodSet],
     ) -> ResourceChange:
-        """Create the missing pods. Running pods that change are taken to be gone by then."""
-        pods: list[NamedPod] = []
-        blamed: dict[str, PodSet] = {}
-        sizes: Counter[str] = Counter()
+        """Plan only the pods that the sets lack, for a resource whose rollout is not simulated.
+
+        If the change affects a set's `running` pods, they are taken to be deleted before any new
+        pod is created. `empty` is the resource's workload without any pod.
+        """
+        new_pods: list[NamedPod] = []
+        set_by_pod: dict[str, PodSet] = {}
+        pods_per_role: Counter[str] = Counter()
         for pod_set in sets:
             members = [pod for pod in running if pod_set.has(pod.name, pod.labels)]
-            old = was.get(pod_set.prefix)
+            old = old_sets.get(pod_set.prefix)
             if old is not None and not old.replicas:
-                old = None  # another set has made these pods
-            nodes = None
+                old = None  # this set had no pods, so another set has made the members
+            nodes = None  # None means that the scheduler chooses the nodes
             if pod_set.place.rules.tied_to:
                 nodes, members = tied_nodes(pod_set, members, self._cluster)
-            sizes[pod_set.role] += pod_set.replicas if nodes is None else len(nodes)
+            pods_per_role[pod_set.role] += pod_set.replicas if nodes is None else len(nodes)
             templates = [PodTemplate(metadata=pod.metadata, spec=pod.spec) for pod in members]
-            if any(changed_template(each, old, pod_set) != each for each in templates):
-                gone = (
+            does_not_grow = old is not None and pod_set.replicas <= old.replicas
+            if any(changed_template(template, old, pod_set) != template for template in templates):
+                deleted = (
                     item for pod in members for item in (pod, *controller_chain(pod, self._cluster))
                 )
-                change = replace(change, deleted=(*change.deleted, *gone))
+                change = replace(change, deleted=(*change.deleted, *deleted))
                 members = []
-            elif nodes is None and old is not None and pod_set.replicas <= old.replicas and members:
+            elif nodes is None and does_not_grow and members:
                 continue
             if nodes is None:
-                change, added = self._add(change, pod_set, pod_set.replicas - len(members), None)
+                change, added = self._make_pods(
+                    change, pod_set, pod_set.replicas - len(members), None
+                )
             else:
                 nodes = without_pods(nodes, members)
-                change, added = self._add(change, pod_set, len(nodes), None)
+                change, added = self._make_pods(change, pod_set, len(nodes), None)
                 added = [
                     replace(pod, template=tied_template(pod_set, pod.template, node))
                     for pod, node in zip(added, nodes, strict=False)
                 ]
-            pods += added
-            blamed |= {pod.name: pod_set for pod in added}
-        if not pods:
+            new_pods += added
+            set_by_pod |= {pod.name: pod_set for pod in added}
+        if not new_pods:
             return change
-        return self._with_target(
-            replace(change, sets=blamed, sizes=+sizes), replace(empty, pods=tuple(pods)), None, NEW
-        )
+        # The unary plus drops the roles that have no pods.
+        change = replace(change, sets=set_by_pod, sizes=+pods_per_role)
+        return self._with_target(change, replace(empty, pods=tuple(new_pods)), None, NEW)
 
     def _with_target(
         self,
         change: ResourceChange,
-        item: NamedPods,
+        workload: NamedPods,
         before: NamedPods | None,
-        kind: WorkloadDifference,
+        difference: WorkloadDifference,
     ) -> ResourceChange:
         place = self._manifests.source(change.written[0])
-        return replace(change, target=Target(item, before, change.shown, place, kind))
+        return replace(change, target=Target(workload, before, change.shown, place, difference))
 
-    def _add(
-        self, change: ResourceChange, pods: PodSet, number: int, like: PodTemplate | None
+    def _make_pods(
+        self, change: ResourceChange, pod_set: PodSet, number: int, example: PodTemplate | None
     ) -> tuple[ResourceChange, list[NamedPod]]:
-        """Return new pods of a set. They copy the template `like`, but not its volume claims."""
-        resource = pods.place.resource
-        template = pods.template
-        if like is not None:
+        """Return `number` new pods of a set, and `change` with what is not modelled about them.
+
+        The pods copy the template `example` without its volume claims. If `example` is None, their
+        template is derived from the resource. A `number` below 1 gives no pods.
+        """
+        resource = pod_set.place.resource
+        template = pod_set.template
+        if example is not None:
             volumes = tuple(
-                volume for volume in like.spec.volumes if not volume.persistent_volume_claim
+                volume for volume in example.spec.volumes if not volume.persistent_volume_claim
             )
-            template = replace(like, spec=replace(like.spec, volumes=volumes))
+            template = replace(example, spec=replace(example.spec, volumes=volumes))
         change = replace(change, adds_pods=change.adds_pods or number > 0)
-        if like is None and number > 0 and (label := next(pods.unknown_labels(), "")):
+        if example is None and number > 0 and (label := next(pod_set.unknown_labels(), "")):
             reason = (
                 f"a placement rule selects the label {label}, which its operator may or may not set"
             )
@@ -373,83 +462,106 @@ class _Planner:
             change = replace(
                 change,
                 gap=f"only {MAX_SET_SIZE:,} of its new pods were simulated",
-                unsimulated={**change.unsimulated, pods.prefix: number - MAX_SET_SIZE},
+                unsimulated={**change.unsimulated, pod_set.prefix: number - MAX_SET_SIZE},
             )
         api_version = BY_TYPE[type(resource)].api_version
         owner = OwnerReference(resource.kind, resource.name, "", api_version, controller=True)
-        keys = (
-            f"{resource.namespace}/{pods.prefix}-{n}" for n in count(pods.place.rules.first_number)
-        )
-        free = list(
-            islice(
-                (key for key in keys if key not in self._taken), max(0, min(number, MAX_SET_SIZE))
-            )
-        )
-        self._taken.update(free)
-        names = (key.partition("/")[2] for key in free)
+        ordinals = count(pod_set.place.rules.first_number)
+        keys = (f"{resource.namespace}/{pod_set.prefix}-{ordinal}" for ordinal in ordinals)
+        unused_keys = (key for key in keys if key not in self._used_pod_keys)
+        new_keys = list(islice(unused_keys, max(0, min(number, MAX_SET_SIZE))))
+        self._used_pod_keys.update(new_keys)
+        names = (key.partition("/")[2] for key in new_keys)
         return change, [NamedPod(name, owner, template.metadata.labels, template) for name in names]
 
 
-def _members(item: NamedPods, pods: PodSet) -> list[NamedPod]:
-    return [pod for pod in item.pods if pods.has(pod.name, pod.labels)]
+def _pods_in_set(workload: NamedPods, pod_set: PodSet) -> list[NamedPod]:
+    return [pod for pod in workload.pods if pod_set.has(pod.name, pod.labels)]
 
 
-def _shrinks(pods: PodSet, was: _Sets) -> bool:
-    return pods.replicas < was.get(pods.prefix, pods).replicas
+def _pod_names_in_sets(workload: NamedPods, sets: Sequence[PodSet]) -> set[str]:
+    return {pod.name for pod_set in sets for pod in _pods_in_set(workload, pod_set)}
 
 
-def _why_unknown(
-    written: Sequence[CustomResource], sets: Sequence[PodSet], was: _Sets, *, has_pods: bool
+def _shrinks(pod_set: PodSet, old_sets: _Sets) -> bool:
+    return pod_set.replicas < old_sets.get(pod_set.prefix, pod_set).replicas
+
+
+def _pods_outside_shrinking_sets(
+    pods: Sequence[Pod], sets: Sequence[PodSet], old_sets: _Sets
+) -> Iterator[Pod]:
+    """Yield the pods that do not belong to a set which loses replicas."""
+    shrinking = [pod_set for pod_set in sets if _shrinks(pod_set, old_sets)]
+    for pod in pods:
+        if not any(pod_set.has(pod.name, pod.labels) for pod_set in shrinking):
+            yield pod
+
+
+def _first_refused_request(sets: Sequence[PodSet]) -> InvalidField | None:
+    """Return the first resource request that the operator's webhook refuses; None if none is."""
+    return next(filter(None, (refused_request(pod_set.place) for pod_set in sets)), None)
+
+
+def _why_pods_are_unknown(
+    written: Sequence[CustomResource], sets: Sequence[PodSet], old_sets: _Sets, *, has_pods: bool
 ) -> str:
     """Return why the pods cannot be derived from these resources; empty if they can."""
     for item in written:
         for path in item.unreadable_paths():
             return f"the value of {path} is not valid"
-        # Argo writes its parameters in the same way.
+        # "{{" is left from a Helm template, except in Argo, which writes parameters in that way.
         if "{{" in repr(item.spec) and item.group != "argoproj.io":
             return "it must be rendered first"
         if QUEUE_LABEL in item.metadata.labels:
             return "Kueue decides when its pods are created"
-    for pods in sets:
-        place = pods.place
-        rules = pods.place.rules
+    for pod_set in sets:
+        place = pod_set.place
+        rules = place.rules
         for invalid in invalid_fields(place):
             return f"the value of {invalid} is not valid"
         for name in overriding_fields(place):
             return f"its {name} is not modelled"
-        if reason := _why_shrinking_is_unknown(pods, was):
+        if reason := _why_shrinking_is_unknown(pod_set, old_sets):
             return reason
         inherits = rules.own_template and place.value(rules.own_template) is None
-        if inherits and not pods.inherited and not has_pods:
+        if inherits and not pod_set.inherited and not has_pods:
             kind = PARTS[place.resource.group, place.resource.kind][0]
             return f"it inherits its placement from a {kind} that was not read"
     return ""
 
 
-def _why_shrinking_is_unknown(pods: PodSet, was: _Sets) -> str:
-    old = was.get(pods.prefix, pods)
-    if pods.replicas and _shrinks(pods, was) and not pods.place.resource.known.scales_down:
+def _why_shrinking_is_unknown(pod_set: PodSet, old_sets: _Sets) -> str:
+    """Return why it is unknown what the operator does with a smaller set; empty if it is known."""
+    old = old_sets.get(pod_set.prefix, pod_set)
+    place = pod_set.place
+    if pod_set.replicas and _shrinks(pod_set, old_sets) and not place.resource.known.scales_down:
         return NO_SCALE_DOWN
-    loses_shards = pods.place.rules.may_keep_shards and pods.shards < old.shards
-    grows = pods.replicas // pods.shards > old.replicas // old.shards
-    if loses_shards and (grows or pods.spec != old.spec):
+    loses_shards = place.rules.may_keep_shards and pod_set.shards < old.shards
+    shards_grow = pod_set.replicas // pod_set.shards > old.replicas // old.shards
+    if loses_shards and (shards_grow or pod_set.spec != old.spec):
         return "its operator may delete or keep the shards that it removes"
     return ""
 
 
-def _why_partly(sets: Sequence[PodSet], was: _Sets, pods: Sequence[Pod]) -> str:
-    """Return which field adds something to the pods that no running pod shows; or else ""."""
+def _why_partly_modelled(sets: Sequence[PodSet], old_sets: _Sets, pods: Sequence[Pod]) -> str:
+    """Return a clause on a field whose effect on the pods is not modelled; empty if there is none.
+
+    Some fields make the operator add something unknown to the pods. Such a field does not count if
+    the resource has it both before and after the change, and one of the running `pods` shows it.
+    """
     for pod_set in sets:
-        now = set(unknown_additions(pod_set.place, pod_set.spec))
-        runs = next((pod for pod in pods if pod_set.has(pod.name, pod.labels)), None)
-        old = was.get(pod_set.prefix, pod_set)
-        for name in fields_left_out(runs, was.get(pod_set.prefix), pod_set) if runs else ():
-            return f"a change of its field {name} is not modelled"
+        new_additions = set(unknown_additions(pod_set.place, pod_set.spec))
+        running = next((pod for pod in pods if pod_set.has(pod.name, pod.labels)), None)
+        old = old_sets.get(pod_set.prefix, pod_set)
+        if running and (names := fields_left_out(running, old_sets.get(pod_set.prefix), pod_set)):
+            return f"a change of its field {names[0]} is not modelled"
         for name in overriding_fields(old.place):
             return f"its former {name} is not modelled"
-        same = now & set(unknown_additions(old.place, old.spec) if runs else ())
-        if old.spec.get(SPREAD) != pod_set.spec.get(SPREAD):  # new rules lack the operator's part
-            same = {path for path in same if not path.startswith(SPREAD)}
-        for path in sorted({*now, *unknown_additions(old.place, old.spec)} - same):
-            return f"its field {re.split('[./]', path)[-1]} is not modelled"
+        old_additions = set(unknown_additions(old.place, old.spec))
+        shown_by_pod = new_additions & old_additions if running else set()
+        if old.spec.get(SPREAD) != pod_set.spec.get(SPREAD):
+            # The pod's spread constraints are replaced, and lose what the operator has added.
+            shown_by_pod = {path for path in shown_by_pod if not path.startswith(SPREAD)}
+        if unknown := (new_additions | old_additions) - shown_by_pod:
+            return f"its field {re.split('[./]', min(unknown))[-1]} is not modelled"
     return ""

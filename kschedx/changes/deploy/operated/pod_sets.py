@@ -1,4 +1,8 @@
-"""The sets of pods of custom resources and their parts, and the nodes to which some are tied.
+"""Finds the pod sets of an operator's custom resource, and the nodes to which some are tied.
+
+A `PodSet` is the equal pods that one part of a resource asks for, such as an Elasticsearch node
+set. Most sets have a number of replicas. A "tied" set has its pods on certain nodes instead:
+OpenKruise's DaemonSet on each selected node, and Rook's OSDs on the nodes with their disks.
 
 Upstream: pkg/controller/daemonset of OpenKruise 1.9, and pkg/operator/k8sutil/node.go
 GetValidNodes of Rook 1.20, for its OSDs.
@@ -27,7 +31,10 @@ from kschedx.model.snapshot.snapshot import Snapshot
 
 
 def whole_of(resource: CustomResource) -> Operated:
-    """Return the resource whose pods are replaced with this one's, such as a pool's Kafka."""
+    """Return the resource that `resource` is a part of, such as a KafkaNodePool's Kafka.
+
+    A resource that is not a part of another is its own whole.
+    """
     return whole_resource(Operated(resource.group, resource.kind, resource.name), resource)
 
 
@@ -37,55 +44,61 @@ def resources_in(snapshot: Snapshot) -> Iterator[CustomResource]:
 
 
 def pod_sets_of(resources: Sequence[CustomResource], whole: Operated) -> list[PodSet]:
-    """Return the sets of pods of a resource and its parts.
+    """Return the pod sets of `whole`. `resources` are its object, if known, and those of its parts.
 
-    Parts replace the resource's own pods.
+    If there are parts, such as KafkaNodePools, only these have pods.
     """
-    top = next((resource for resource in resources if resource.kind == whole.kind), None)
-    parts = [resource for resource in resources if resource is not top] or resources
-    return [pod_set(place, whole.name, top) for resource in parts for place in places_of(resource)]
+    parent = next((resource for resource in resources if resource.kind == whole.kind), None)
+    parts = [resource for resource in resources if resource is not parent] or resources
+    return [pod_set(place, whole.name, parent) for part in parts for place in places_of(part)]
 
 
 def tied_nodes(
     pods: PodSet, running: Sequence[Pod], cluster: Snapshot
 ) -> tuple[list[str], list[Pod]]:
-    """Return the node of each pod that the set should have, and the running pods on these nodes.
+    """Return the node of each pod that a tied set should have, and the `running` pods there.
 
     An empty name stands for any node.
     """
     if not pods.replicas:
         return [], []
-    place = pods.place
+    place = pods.place  # the part of the custom resource that describes the set
     nodes = sorted(cluster.all(Node).values(), key=lambda node: node.name)
     on_disks = place.rules.tied_to == "disks"
-    if on_disks:  # Rook skips the nodes that are not fit for an OSD, and leaves their OSDs alone
+    if on_disks:
+        # Rook skips the nodes that are cordoned or that its placement rules exclude, and leaves
+        # their OSDs alone.
         places = (ResourcePart(place.resource, place.rules.shared_part), *pods.inherited, place)
         pods = replace(pods, spec=placement_in(places, {}))
         nodes = [node for node in nodes if not node.spec.unschedulable]
-    if place.field == STORAGE_NODES:
+    is_for_named_node = place.field == STORAGE_NODES
+    if is_for_named_node:
         nodes = [
             node for node in nodes if place.name in (node.name, node.metadata.labels.get(HOSTNAME))
         ]
-    selects = DaemonNodes.of(_as_daemon_set(pods.template))
-    names = dict.fromkeys(node.name for node in nodes if selects.include(NodeView(node)))
-    members = [pod for pod in running if _node_of(pod) in names]
-    if on_disks and members:
+    eligible = DaemonNodes.of(_as_daemon_set(pods.template))
+    node_names = dict.fromkeys(node.name for node in nodes if eligible.include(NodeView(node)))
+    members = [pod for pod in running if _node_of(pod) in node_names]
+    if on_disks and members:  # only the existing OSDs show where the disks are
         return list(map(_node_of, members)), members
-    if on_disks and place.field != STORAGE_NODES:  # any of the nodes may be the one with a disk
-        return [] if running else [""], []
-    return list(names), members
+    if on_disks and not is_for_named_node:
+        # Any node may have a disk, so a set without pods gets a single one, on any node.
+        wanted_nodes = [] if running else [""]
+        return wanted_nodes, []
+    return list(node_names), members
 
 
 def without_pods(nodes: Sequence[str], members: Sequence[Pod]) -> list[str]:
-    """Return the nodes that have none of these pods."""
-    taken = set(map(_node_of, members))
-    return [node for node in nodes if node not in taken]
+    """Return the nodes to which none of the pods `members` is tied."""
+    occupied = set(map(_node_of, members))
+    return [node for node in nodes if node not in occupied]
 
 
 def tied_template(pods: PodSet, template: PodTemplate, node: str) -> PodTemplate:
-    """Return the template of the set's pod for one node."""
+    """Return `template` for a tied set's pod on `node`. An empty name stands for any node."""
     spec = template.spec
     if pods.place.rules.tied_to == "selected nodes":
+        # These pods get the same automatic tolerations as those of a DaemonSet.
         spec = replace(spec, tolerations=all_tolerations(_as_daemon_set(template)))
     affinity = pin_to_node(node, spec.affinity) if node else spec.affinity
     return replace(template, spec=replace(spec, affinity=affinity))
@@ -96,4 +109,5 @@ def _as_daemon_set(template: PodTemplate) -> DaemonSet:
 
 
 def _node_of(pod: Pod) -> str:
+    """Return the node to which a pod is bound or tied; empty if there is none."""
     return target_node_of(pod) or pod.spec.node_selector.get(HOSTNAME, "")

@@ -1,4 +1,10 @@
-"""What the manifests change about a custom resource, and what its check does not cover."""
+"""Describes what the manifests change about a custom resource, and what its check does not cover.
+
+For a changed Kafka, the `ResourceChange` has the brokers as a workload that can be simulated, and
+says which fields start the rollout. It also maps a problem of a pod back to the resource's fields.
+A "set" is the equal pods that one part of the resource asks for, such as a node pool, and a "run"
+is a resource such as an Argo Workflow, whose pods start in stages.
+"""
 
 from __future__ import annotations
 
@@ -28,13 +34,16 @@ class ResourceChange(Record):
     """What the manifests change about one custom resource, together with its parts."""
 
     written: tuple[CustomResource, ...]
-    """The resource and its parts, as far as the manifests have them. Findings name the first."""
+    """The manifests of the resource and of its parts. Findings are reported for the first one."""
     target: Target | None = None
     """The resource's pods as a workload; None if it has none, or they cannot be derived."""
     sets: Mapping[str, PodSet] = field(default_factory=dict)
     """The set of each pod that is new or changes, by the pod's name."""
     sizes: Mapping[str, int] = field(default_factory=dict)
-    """The number of pods of each role, if `target` lacks the running pods that stay."""
+    """The wanted number of pods of each role, such as "mon".
+
+    It is only filled in if `target` has just the new pods, without the running pods that stay.
+    """
     unsimulated: Mapping[str, int] = field(default_factory=dict)
     """The number of new pods beyond `MAX_SET_SIZE`, by the prefix of their set."""
     triggers: tuple[ResourceField, ...] = ()
@@ -42,18 +51,19 @@ class ResourceChange(Record):
     deleted: tuple[Object, ...] = ()
     """The pods and workloads that the operator removes before it creates any pod."""
     other_pods: tuple[str, ...] = ()
-    """The keys of its pods that stay and are no part of `target`, such as those of its Jobs."""
+    """The keys of the resource's pods that stay and are not in `target`, such as those of Jobs."""
     removed: tuple[str, ...] = ()
-    """The names of the pods of whole sets that go. They stay in the simulation."""
+    """The names of the pods whose whole set is removed. The simulation keeps these pods."""
     adds_pods: bool = False
-    """Whether pods are added without their volume claims."""
+    """Whether pods are added whose volume claims are not simulated."""
     gap: str = ""
-    """What kschedx cannot derive or simulate of the change, as a clause."""
+    """A clause on what kschedx cannot derive or simulate of the change; usually empty."""
     stages: tuple[PlannedStage, ...] = ()
-    """The pods of a run such as a Workflow. They are checked apart from `target`, which is None."""
+    """The stages of a run such as a Workflow. Each is checked alone, and `target` is then None."""
     suspension: str = ""
     """The field that stops some or all pods for now, such as "spec.suspend: true"."""
     without_target: WorkloadDifference = SAME
+    """Whether to report the resource as new, changed or the same if it has no target or stages."""
     refused: InvalidField | None = None
     """The field that the operator's webhook refuses."""
 
@@ -63,71 +73,90 @@ class ResourceChange(Record):
 
     @property
     def is_rolled_by_source(self) -> bool:
-        """Whether an operator that was never compared replaces the pods."""
+        """Whether the pods roll out in a way that is known only from the operator's source code.
+
+        The simulated controller was then never compared with the real operator.
+        """
         item = self.target.item if self.target and self.target.change == CHANGED else None
         return isinstance(item, NamedPods) and basis_of(item) is Basis.SOURCE
 
     @property
     def shown(self) -> ObjectName:
+        """The name under which findings about this change are reported."""
         return ObjectName.of(self.written[0])
 
     @property
     def unchecked(self) -> str:
-        """The reason why the change is not checked, or only partly."""
+        """Why the change is not checked, or only partly; empty if it is fully checked."""
         return self.gap or (_NO_CONTROLLER if self.deleted else "")
 
     @property
     def unchecked_headline(self) -> str:
-        """A clause that says how much of the change `unchecked` is about."""
+        """A clause that says how much is not checked, for the reason in `unchecked`."""
         if self.deleted and not self.gap:
             return f"the rollout of {self.shown} is not checked"
         return f"{self.shown} is {'only partly' if self.stages or self.target else 'not'} checked"
 
     def peers(self, fine: Collection[str]) -> tuple[int, str]:
-        """Return the number of pods in the roles that are not all `fine`, and a noun for them."""
+        """Return the total and the noun for a phrase such as "1 of 3 mon pods".
+
+        `fine` names the pods without a problem. The total is that of the roles in which some pod
+        has a problem, or else that of all roles.
+        """
         roles = sorted({pod_set.role for name, pod_set in self.sets.items() if name not in fine})
         roles = roles or sorted(self.sizes)
         noun = f"{join_names(roles)} pod" if len(roles) < len(self.sizes) else "pod"
         return sum(self.sizes[role] for role in roles), noun
 
     def unsimulated_like(self, names: Iterable[str]) -> int:
-        """Return how many further pods the sets of these pods have, which were not simulated."""
+        """Return how many pods were not simulated in the sets to which the named pods belong."""
         prefixes = {self.sets[name].prefix for name in names if name in self.sets}
         return sum(self.unsimulated.get(prefix, 0) for prefix in prefixes)
 
     def without_workload(self) -> Iterator[tuple[Object, WorkloadDifference]]:
-        """Yield the written resources that have a verdict, but no workload of their own."""
-        change = self.target.change if self.target else NEW if self.stages else self.without_target
-        for item in (
-            self.written[self.target is not None :] if self.stages or not self.unchecked else ()
-        ):
-            yield item, change
+        """Yield each written resource that is checked but is not `target`, and how it changes."""
+        if self.unchecked and not self.stages:
+            return
+        difference: WorkloadDifference
+        if self.target:
+            difference = self.target.change
+        elif self.stages:
+            difference = NEW
+        else:
+            difference = self.without_target
+        # A target stands for the first of the written resources.
+        resources = self.written if self.target is None else self.written[1:]
+        for resource in resources:
+            yield resource, difference
 
     def translate(
         self, suspects: Iterable[SuspectField], waiting: Iterable[str]
     ) -> tuple[SuspectField, ...]:
-        """Return the resource's fields for the fields of a pod.
+        """Return the custom resource's fields that correspond to fields of its pods or workload.
 
-        `waiting` names pods without a node.
+        `suspects` are the fields that may cause a problem. `waiting` names the pods without a node;
+        if there are any, only their sets count. The fields that start the rollout come last.
         """
         blamed = [self.sets[name] for name in waiting if name in self.sets] or self.sets.values()
-        sets = {id(pods): pods for pods in blamed}.values()
-        fields = (
-            translated
-            for pods in sets
-            for each in suspects
-            for translated in _translated(each, pods)
-        )
+        distinct_sets = {id(pod_set): pod_set for pod_set in blamed}.values()
+        fields: list[SuspectField] = []
+        for pod_set in distinct_sets:
+            for suspect in suspects:
+                fields += _resource_fields_for(suspect, pod_set)
         return (*fields, *map(_as_suspect, self.triggers))
 
 
-def _translated(suspect: SuspectField, pods: PodSet) -> Iterable[SuspectField]:
+def _resource_fields_for(suspect: SuspectField, pod_set: PodSet) -> Iterable[SuspectField]:
+    """Return the resource's fields that set `suspect` for the pods of one set."""
     if suspect.in_pod:
-        return map(_as_suspect, pods.translate(suspect.path))
-    return map(_as_suspect, pods.fields(REPLICAS)) if suspect.path[-1] == REPLICAS else (suspect,)
+        return map(_as_suspect, pod_set.translate(suspect.path))
+    if suspect.path[-1] == REPLICAS:
+        return map(_as_suspect, pod_set.fields(REPLICAS))
+    return (suspect,)
 
 
 def _as_suspect(resource_field: ResourceField) -> SuspectField:
+    """Return a resource's field as a `SuspectField`, without the list indexes in its path."""
     steps = (
         step for step in resource_field.path if not (isinstance(step, str) and step.isdecimal())
     )
@@ -140,38 +169,49 @@ class PlannedStage(Record):
     stage: RunStage
     change: ResourceChange
     best_case: ResourceChange | None
+    """The change with the pods of `stage.best_case`; None if the stage has no best case."""
 
 
 def limits(changes: Sequence[ResourceChange], failing: Collection[ObjectName]) -> Iterator[str]:
-    """Yield notes on how rollouts are known, and on what the verdicts that pass do not cover."""
-    if read := [str(change.shown) for change in changes if change.is_rolled_by_source]:
-        yield f"the rollout of {join_names(read)} is known only from the operator's source"
-    for change in (each for each in changes if each.removed):
-        yield (
-            f"the removal of {join_few_names(change.removed)} from {change.shown} is not simulated"
-        )
-    changes = [change for change in changes if change.shown not in failing]
-    for change in (each for each in changes if each.suspension):
-        yield (
-            f"{change.shown} has {change.suspension}, and the pods that this stops are not checked"
-        )
+    """Yield notes for the user on what the check of these custom resources does not cover.
+
+    `failing` names the resources that have an error. Most notes qualify a pass, and omit them.
+    """
+    if from_source := [str(change.shown) for change in changes if change.is_rolled_by_source]:
+        yield f"the rollout of {join_names(from_source)} is known only from the operator's source"
+    for change in changes:
+        if change.removed:
+            pod_names = join_few_names(change.removed)
+            yield f"the removal of {pod_names} from {change.shown} is not simulated"
+    yield from _notes_on_passing([change for change in changes if change.shown not in failing])
+
+
+def _notes_on_passing(changes: Sequence[ResourceChange]) -> Iterator[str]:
+    """Yield notes on what is not checked of custom resources that have no error."""
+    for change in changes:
+        if change.suspension:
+            yield (
+                f"{change.shown} has {change.suspension}, "
+                "and the pods that this stops are not checked"
+            )
     new = [change for change in changes if change.is_new]
     if new:
         names = join_names([str(change.shown) for change in new])
         yield f"for {names}, volumes and whatever the operator adds to the pods are not checked"
-    left_out: dict[str, list[str]] = {}
+    resources_by_omission: dict[str, list[str]] = {}
     for change in new:
-        if what := ResourcePart(change.written[0]).rules.left_out:
-            left_out.setdefault(what, []).append(str(change.shown))
-    for what, owners in left_out.items():
-        yield f"also not checked for {join_names(owners)}: {what}"
-    if more := [str(change.shown) for change in changes if change.adds_pods and change not in new]:
-        yield f"the volumes of the added pods of {join_names(more)} are not checked"
-    same = [
+        if omission := ResourcePart(change.written[0]).rules.left_out:
+            resources_by_omission.setdefault(omission, []).append(str(change.shown))
+    for omission, resources in resources_by_omission.items():
+        yield f"also not checked for {join_names(resources)}: {omission}"
+    growing = [str(change.shown) for change in changes if change.adds_pods and change not in new]
+    if growing:
+        yield f"the volumes of the added pods of {join_names(growing)} are not checked"
+    unchanged = [
         str(change.shown) for change in changes if change.target and change.target.change == SAME
     ]
-    if same:
+    if unchanged:
         yield (
-            f"for {join_names(same)}, "
+            f"for {join_names(unchanged)}, "
             "only images and the fields that affect scheduling are compared"
         )

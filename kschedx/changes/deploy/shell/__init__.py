@@ -1,4 +1,9 @@
-"""The small part of bash that `try` reads. It expands a script into lines, and runs nothing."""
+"""Reads the small part of bash that `kschedx try` supports, without running anything.
+
+A script with variables, loops and here-documents is expanded into a flat list of `Line`s, each with
+the words of one command such as `kubectl scale deploy/web --replicas=3`. Start with `lines.py`.
+`grammar.py` parses the text, and `interpreter.py` expands it.
+"""
 
 from kschedx.base.record import Record
 
@@ -7,7 +12,7 @@ class Line(Record):
     """One command of a script, after expansion."""
 
     number: int
-    """The line on which it begins, counted from 1."""
+    """The line of the script on which the command begins, counted from 1."""
     words: tuple[str, ...]
     stdin: str | None = None
-    """The text of its here-document, or of the pipe before it."""
+    """The text of the command's here-document or of the pipe before it; None if it has neither."""

@@ -1,4 +1,8 @@
-"""LineReader: reads each expanded line of a script once, and keeps all lines to one cluster."""
+"""Parses the expanded lines of a shell script into commands, and caches the result.
+
+`kschedx try` expands a script once for each simulation, and every simulation must get the same
+`Command` objects for the same line. The reader also checks that all lines are for one cluster.
+"""
 
 from typing import Final
 
@@ -16,7 +20,10 @@ _SAME_CLUSTER: Final = (
 
 
 class LineReader:
-    """The commands of the lines so far. Every simulation gets the same ones for the same line."""
+    """Parses lines, and remembers their commands.
+
+    `context` and `kubeconfig` apply to the commands that name none.
+    """
 
     def __init__(self, readers: Readers, context: str | None, kubeconfig: str | None) -> None:
         self.cluster: tuple[str | None, str | None] | None = None
@@ -27,7 +34,11 @@ class LineReader:
         self._commands: dict[tuple[Line, int], tuple[Command, ...]] = {}
 
     def commands(self, line: Line, repetition: int) -> tuple[Command, ...]:
-        """Return the commands of a line. Each repetition has its own. Raises KschedxError."""
+        """Return the commands of a line. Raise KschedxError if it cannot be read.
+
+        A loop can run an equal line several times. `repetition` numbers these, so that each gets
+        its own `Command` objects.
+        """
         if (line, repetition) not in self._commands:
             script = read_line(line, self._readers)
             if program_of(line.words) != "sleep":
@@ -36,12 +47,13 @@ class LineReader:
         return self._commands[line, repetition]
 
     def default_arguments(self, line: Line) -> tuple[str, ...]:
-        """Return the flags that kuberc adds to a line. Raises KschedxError."""
+        """Return the flags that the user's kuberc file adds to a line. Raises KschedxError."""
         return default_flags(line.words, self._readers.defaults).arguments
 
     def _require_same_cluster(self, script: Script) -> None:
         context = script.context or self._context
         kubeconfig = script.kubeconfig or self._kubeconfig
+        # STAND_IN is the made-up output of `$(kubectl get ...)` while no cluster has been read.
         if STAND_IN in f"{context} {kubeconfig}":
             raise UnreadableError("the cluster cannot come from kubectl get", CONTEXT_INSTEAD)
         self.cluster = self.cluster or (self._context or context, self._kubeconfig or kubeconfig)

@@ -1,4 +1,9 @@
-"""The three kinds of pipes that are read: for display, into xargs, and with a new manifest."""
+"""The three kinds of shell pipes that `kschedx try` can read.
+
+- Into programs that only display text: `kubectl get pods | grep web`.
+- Into xargs: `kubectl get deploy -o name | xargs kubectl rollout restart`.
+- With a new manifest: `kubectl create ... --dry-run=client -o yaml | kubectl apply -f -`.
+"""
 
 import json
 import re
@@ -23,7 +28,9 @@ DISPLAYS: Final = (
     *SEARCHES,
     *("base64", "cat", "column", "cut", "head", "less", "more", "sort", "tail", "tr", "uniq", "wc"),
 )
+"""The programs that only filter or format text. Their output is not computed."""
 _XARGS_FLAGS: Final = "no-run-if-empty,r verbose,t max-args,n= placeholder,I="
+"""The supported flags, in the notation of `flags_in`: "long,short", and "=" for a value."""
 _MANIFEST_INSTEAD: Final = "save the manifest and name it with -f, or use -f - <<EOF"
 
 
@@ -31,13 +38,18 @@ class Xargs(Record):
     """A call of GNU xargs."""
 
     words: tuple[str, ...]
+    """The command that xargs runs, with its fixed arguments."""
     placeholder: str
+    """The value of -I, which is replaced with each line of input; empty without -I."""
     batch: int
-    """The most arguments for one command; 0 for all."""
+    """The value of -n, the most input items for one command; 0 for no limit."""
     runs_if_empty: bool
 
     def commands(self, text: str, characters: Counted) -> Iterator[tuple[str, ...]]:
-        """Yield the words of each command for this input. Raises UnreadableError."""
+        """Yield the words of each command that xargs runs for the input `text`.
+
+        `characters` limits the size of the script's expansion. Raises UnreadableError.
+        """
         if re.search(r"""['"\\]""", text):
             raise ShellError("kschedx cannot read quotes in the input of xargs", "use -o name")
         if self.placeholder:
@@ -55,15 +67,17 @@ class Xargs(Record):
 
 
 def parse_xargs(words: Sequence[str]) -> Xargs:
-    """Parse the words after "xargs". Raises UnreadableError."""
+    """Parse the words after "xargs". Raise UnreadableError if the call is not supported."""
     error = ShellError("kschedx cannot read this xargs", "write xargs [-r] [-n N | -I {}] kubectl")
-    start = next((n for n, word in enumerate(words) if program_of([word]) in READ_PROGRAMS), None)
+    # The flags of xargs end where a program such as kubectl is named.
+    start = next((i for i, word in enumerate(words) if program_of([word]) in READ_PROGRAMS), None)
     if start is None:
         raise error
     call = KubectlCall("xargs", (), flags_in(words[:start], _XARGS_FLAGS, strict=True))
     placeholder = call.text("placeholder")
-    most = call.number("max-args", 1)
-    if "" in call.flags or most < 1 or (placeholder and most > 1):
+    max_args = call.number("max-args", 1)
+    has_other_words = "" in call.flags  # the key of the words that are not flags
+    if has_other_words or max_args < 1 or (placeholder and max_args > 1):
         raise error
     batch = call.number("max-args", 0)
     return Xargs(tuple(words[start:]), placeholder, batch, not call.is_set("no-run-if-empty"))
@@ -75,10 +89,8 @@ def piped_manifest(words: Sequence[str]) -> str:
     if arguments is None:
         raise unread_program(words, "before a pipe", _MANIFEST_INSTEAD)
     call = parse_call(arguments)
-    is_printed = call.text("dry-run") in ("client", "true") and call.text("output") in (
-        "yaml",
-        "json",
-    )
+    is_dry_run = call.text("dry-run") in ("client", "true")
+    is_printed = is_dry_run and call.text("output") in ("yaml", "json")
     if not (call.verb.startswith("create ") and is_printed) or "from" in call.flags:
         problem = "a pipe into kubectl is read only after create KIND --dry-run=client -o yaml"
         raise ShellError(problem, _MANIFEST_INSTEAD)

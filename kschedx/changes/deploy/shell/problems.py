@@ -1,4 +1,7 @@
-"""Problems: collects the lines that cannot be read, so that one refusal lists them all."""
+"""Collects the lines of a shell script that cannot be read, so that one error lists them all.
+
+The user of `kschedx try` can then correct the whole script at once.
+"""
 
 from typing import Final
 
@@ -10,7 +13,7 @@ _MAX_PER_LINE: Final = 3
 
 
 class Problems:
-    """The errors of a script, by line. A loop reports each only once."""
+    """The errors of a script, by line number. An error that a loop repeats is kept only once."""
 
     def __init__(self) -> None:
         self._by_line: dict[int, dict[str, KschedxError]] = {}
@@ -21,15 +24,16 @@ class Problems:
             errors.setdefault(error.message, in_line(error, line))
 
     def cannot_read(self, line: int, what: str, hint: str) -> None:
+        """Add the error that a construct is not supported. `what` names it, as in "a subshell"."""
         self.add(line, UnreadableError(f"kschedx cannot read {what}", hint))
 
     def raise_any(self) -> None:
-        """Raise KschedxError if there is a problem."""
+        """Raise the only error, or one that combines all errors. Do nothing if there is none."""
         errors = [error for line in sorted(self._by_line) for error in self._by_line[line].values()]
         if len(errors) == 1:
             raise errors[0]
         if errors:
             lines = format_count(len(self._by_line), "line")
-            whole = UnreadableError(f"{lines} cannot be read, so nothing was simulated")
-            whole.parts = tuple(errors)
-            raise whole
+            combined = UnreadableError(f"{lines} cannot be read, so nothing was simulated")
+            combined.parts = tuple(errors)
+            raise combined

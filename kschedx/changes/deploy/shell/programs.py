@@ -1,4 +1,8 @@
-"""The programs that a script may name, and what to write instead of the others."""
+"""The programs that a script for `kschedx try` may call, and what to write instead of others.
+
+Only kubectl, Helm and sleep are simulated. A line with another program, such as `kubens prod`, gets
+an error with a hint, here "name the namespace with -n".
+"""
 
 from collections.abc import Sequence
 from typing import Final
@@ -7,7 +11,9 @@ from kschedx.changes.deploy.errors import ShellError
 from kschedx.changes.deploy.kubectl.flags import leading_arguments, shown
 
 _KUBECTL: Final = ("kubectl", "k", "oc")
+"""The names that are read as kubectl: itself, its usual alias, and OpenShift's client."""
 READ_PROGRAMS: Final = (*_KUBECTL, "helm", "sleep")
+"""The programs whose calls are simulated."""
 SELECT_INSTEAD: Final = "select objects with -l or --field-selector, or write out their names"
 BRANCH_INSTEAD: Final = "keep only the commands that would run"
 CONTEXT_INSTEAD: Final = "name the cluster with --context or --kubeconfig"
@@ -29,8 +35,9 @@ _HINTS: Final = {
     "printf": "use echo",
     "xargs": "write kubectl get ... -o name | xargs kubectl ...",
 }
+"""The hints for unsupported programs. Each key is a list of programs, separated by spaces."""
 _HINT_BY_PROGRAM: Final = {name: hint for names, hint in _HINTS.items() for name in names.split()}
-_OTHERWISE: Final = "leave it out, or write the kubectl commands that have its effect"
+_DEFAULT_HINT: Final = "leave it out, or write the kubectl commands that have its effect"
 
 
 def program_of(words: Sequence[str]) -> str:
@@ -44,13 +51,18 @@ def kubectl_arguments(words: Sequence[str]) -> list[str] | None:
         return None
     arguments = list(words[1:])
     if program_of(words) == "oc" and leading_arguments(arguments)[:1] == ["adm"]:
-        arguments.remove("adm")
+        arguments.remove("adm")  # `oc adm drain` is `kubectl drain`
     return arguments
 
 
-def unread_program(words: Sequence[str], place: str = "", hint: str = _OTHERWISE) -> ShellError:
-    """Return the error for a program that is not read, or not in a `place` such as a pipe."""
+def unread_program(words: Sequence[str], place: str = "", hint: str = _DEFAULT_HINT) -> ShellError:
+    """Return the error for a command whose program is not supported.
+
+    `place` says where it is not supported, such as "in this pipe"; empty for anywhere. `hint` is
+    used if the program has no hint of its own.
+    """
     program = program_of(words)
+    # An unknown word may be a secret, so `shown` repeats it only if it looks like a name.
     name = program if program in _HINT_BY_PROGRAM else shown(program)
     problem = f"kschedx cannot read {name} {place}".rstrip()
     return ShellError(problem, _HINT_BY_PROGRAM.get(program, hint))

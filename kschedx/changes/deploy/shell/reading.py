@@ -1,7 +1,8 @@
-"""Reads a script as a whole, or not at all.
+"""Reads the script or the command that a user gives to `kschedx try`.
 
-A rehearsal goes through it without a cluster, and finds what cannot be read. Each simulation then
-expands it anew, since what `kubectl get` prints depends on the commands before it.
+A script is read as a whole, or not at all. A "rehearsal" first goes through it without a cluster,
+and finds the lines that cannot be read. Each simulation then expands the script anew, since what
+`$(kubectl get ...)` prints depends on the commands before it.
 """
 
 import re
@@ -21,11 +22,11 @@ from kschedx.changes.deploy.shell.syntax import NAME, Chain, Literal, Pipeline, 
 from kschedx.changes.deploy.shell.variables import require_ordinary
 
 _SHEBANG: Final = lazy_compile(r"#!.*sh[ \t]+(-[Eeux]+(o[ \t]+pipefail)?)\s")
-"""The first line of a script, if it gives the shell options that kschedx reads."""
+"""Matches a first line such as "#!/bin/bash -e", and captures its shell options."""
 
 
 class _Rehearsal(Runner):
-    """A run in which every command succeeds, so that all are reached."""
+    """A runner that only collects commands and errors. All commands succeed, so all are reached."""
 
     is_rehearsal = True
 
@@ -50,11 +51,12 @@ def read_script(
 ) -> Script:
     """Read the text of a script, or the words of one command.
 
-    `context` and `kubeconfig` are those of the commands that name none. Raises KschedxError, which
-    names every line that cannot be read.
+    `readers` gives access to what commands refer to, such as files. `context` and `kubeconfig`
+    apply to the commands that name none, and `variables` are set before the first line. Raises
+    KschedxError, which names every line that cannot be read.
     """
     problems = Problems()
-    statements = _statements(source, problems)
+    statements = _parse_source(source, problems)
     lines = LineReader(readers or Readers(), context, kubeconfig)
 
     def expand(runner: Runner) -> None:
@@ -63,19 +65,22 @@ def read_script(
     rehearsal = _Rehearsal(problems)
     expand(rehearsal)
     problems.raise_any()
-    if lines.cluster is None or all(isinstance(each, Sleep) for each in rehearsal.commands):
+    if lines.cluster is None or all(isinstance(command, Sleep) for command in rehearsal.commands):
         hint = "write one after the options: kschedx try kubectl rollout restart deploy/NAME"
         raise UnreadableError("there is no kubectl command", hint)
     return Script(tuple(rehearsal.commands), *lines.cluster, expand)
 
 
 def given_variables(options: Sequence[str], environment: Mapping[str, str]) -> dict[str, str]:
-    """Return the variables that the values of --env name. Raises UnreadableError."""
+    """Return the variables that the user sets with --env. Raises UnreadableError.
+
+    Each of the `options` is NAME=VALUE, or just a NAME whose value is taken from `environment`.
+    """
     variables = {}
     for position, option in enumerate(options, 1):
         name, equals, value = option.partition("=")
         if not re.fullmatch(NAME, name) or not (equals or name in environment):
-            # It may be a value that was given by mistake, so it is not quoted.
+            # The option may be a secret that was given by mistake, so the error does not show it.
             problem = f"--env number {position} is neither NAME=VALUE nor a name in the environment"
             raise UnreadableError(problem, "write --env NAME=VALUE, or export the variable first")
         require_ordinary(name)
@@ -83,7 +88,8 @@ def given_variables(options: Sequence[str], environment: Mapping[str, str]) -> d
     return variables
 
 
-def _statements(source: str | Sequence[str], problems: Problems) -> Sequence[Chain]:
+def _parse_source(source: str | Sequence[str], problems: Problems) -> Sequence[Chain]:
+    """Parse the text of a script, or make one statement of the words of a command."""
     if not isinstance(source, str):
         command = SimpleCommand([[Literal(word)] for word in source])
         return [[Pipeline(1, [command])]]
@@ -91,7 +97,7 @@ def _statements(source: str | Sequence[str], problems: Problems) -> Sequence[Cha
 
     require_size(len(source.encode(errors="replace")))
     statements = parse_script(source, problems)
-    if options := _SHEBANG.match(source):
+    if options := _SHEBANG.match(source):  # "#!/bin/bash -e" acts like `set -e` in line 1
         command = SimpleCommand([[Literal(word)] for word in ("set", *options[1].split())])
         return [[Pipeline(1, [command])], *statements]
     return statements

@@ -1,7 +1,15 @@
-"""Scans a script into tokens: its words with their quoting, its redirections and its operators.
+"""Splits a shell script into tokens: words with their quoting, redirections and operators.
+
+This is the first step in reading a script for `kschedx try`; `grammar.py` then groups the tokens
+into statements. A word is a list of parts: `web-"$ENV"` is a `Literal` and a quoted `Variable`.
+What is not supported, such as arithmetic, is "refused": it is added to the script's `Problems` and
+replaced with `UNKNOWN`, so that the scan can go on.
+
+tree-sitter does not do this step, because it misreads many words. See decision 15 in
+docs/decisions.
 
 Upstream: POSIX.1-2024, Shell Command Language, 2.2 Quoting, 2.3 Token Recognition and 2.7.4
-Here-Document. Decision 15 says why tree-sitter does not do this part.
+Here-Document.
 """
 
 import copy
@@ -28,35 +36,41 @@ from kschedx.changes.deploy.shell.syntax import (
 )
 
 _SPACE: Final = r"(?m)(?:^[ \t]*\$ )?(?:[ \t]|\\\n)*+(?:#.*)?"
-"""What lies between tokens: a prompt, blanks, and a comment."""
+"""What may lie between tokens: a pasted "$ " prompt, blanks, continued lines and a comment."""
 _REDIRECTION: Final = r"(&>>?|[0-9]*+(?:<<[<-]?|>>|[<>]&?))(?!\()(?:[ \t]|\\\n)*+"
+"""An operator such as `>`, `2>&` or `<<-`, which is captured, and the blanks after it."""
 _OPERATOR: Final = r"\n|&&|\|\||\|&|;;|[;&|)]|\((?!\()"
-_HARMLESS: Final = lazy_compile(r"[12&]?>>?/dev/null|>&/dev/null|2>&1|1?>&2")
-_EXPANDED: Final = lazy_compile(r"\{[^{}]*(,|\.\.)|^~")
-_WRITE_OUT: Final = "write out the value, or give it with --env NAME=VALUE"
-_CLOSE_IT: Final = "close it, or put it in single quotes"
-_REFUSED: Final = {
-    r"\$?\((?=\()|\$\[": ("arithmetic", _WRITE_OUT),
+_HARMLESS_REDIRECTION: Final = lazy_compile(r"[12&]?>>?/dev/null|>&/dev/null|2>&1|1?>&2")
+"""The supported redirections of output: to /dev/null, or between stdout and stderr."""
+_BRACES_OR_TILDE: Final = lazy_compile(r"\{[^{}]*(,|\.\.)|^~")
+"""What bash would expand in an unquoted word: `{a,b}`, `{1..3}` or a leading `~`."""
+_WRITE_OUT_HINT: Final = "write out the value, or give it with --env NAME=VALUE"
+_CLOSE_HINT: Final = "close it, or put it in single quotes"
+_UNSUPPORTED_EXPANSIONS: Final = {
+    r"\$?\((?=\()|\$\[": ("arithmetic", _WRITE_OUT_HINT),
     r"(?<==)\(": ("an array", 'write NAMES="a b", and for NAME in $NAMES'),
     r"[<>]\(": ("a process substitution", "save the output, and name that file"),
     r"\$[-0-9@*#?$!]": ("an argument or a special variable", "use a name, and --env NAME=VALUE"),
     r"\$\\\n": ("a line break after $", "join the lines"),
     r"`[^`]*`?": ("these backquotes", "write $(...)"),
 }
-"""The beginnings of the expansions that are not read, each with its name and a hint."""
+"""The patterns that begin an unsupported expansion, each with its name and a hint."""
 
 
 class _Quoting(Record):
     """The patterns of the characters that stand for themselves in one kind of text."""
 
     plain: str
+    """A run of characters without a special meaning."""
     escaped: str
+    """A backslash escape or a single-quoted string. Its groups capture the text that it gives."""
 
 
-_BARE: Final = _Quoting(r"""[^ \t\n'"\\$`|&;<>()]+""", r"\\(.)|'([^']*)'")
+_UNQUOTED: Final = _Quoting(r"""[^ \t\n'"\\$`|&;<>()]+""", r"\\(.)|'([^']*)'")
 _IN_DOUBLE_QUOTES: Final = _Quoting(r'[^"\\$`]+|\\', r'\\([$`"\\])')
 _IN_HERE_DOCUMENT: Final = _Quoting(r"[^\\$`]+|\\", r"\\([$`\\])")
 _IN_DEFAULT: Final = _Quoting(r"""[^'"\\$`{}~<>]+""", r"\\([$`\\])")
+"""The quoting of the default value in `${NAME:-default}`."""
 
 
 class _HereDocument(Record):
@@ -64,13 +78,17 @@ class _HereDocument(Record):
 
     line: int
     mark: Word
+    """The word that ends the text, such as EOF."""
     strips_tabs: bool
     body: list[WordPart]
-    """The list that its token has too. It is filled in."""
+    """The parts of the text. The token shares this list, which is filled at the end of the line."""
 
 
 def parse_script(text: str, problems: Problems) -> Sequence[Chain]:
-    """Return the statements that can be read, and report the others. Raises UnreadableError."""
+    """Return the statements that can be read, and add the others to `problems`.
+
+    Raises UnreadableError if the script has a NUL character or exceeds a limit.
+    """
     if UNKNOWN in text:
         raise UnreadableError("the script has a NUL character", "save it as UTF-8")
     scanner = _Scanner(text.replace("\r\n", "\n"), problems)
@@ -78,83 +96,92 @@ def parse_script(text: str, problems: Problems) -> Sequence[Chain]:
 
 
 class _Scanner:
+    """A cursor in the text of a script. Its `_read` methods consume what they return."""
+
     def __init__(self, text: str, problems: Problems) -> None:
         self._text = text
         self._problems = problems
-        self._at = 0
+        self._position = 0
         self._line = 1
         self._depth = 0
         self._operators = Counted(MAX_OPERATORS, "commands and operators")
         self._steps = Counted(MAX_STEPS, "words and parts of words")
 
     def tokens(self, *, in_parentheses: bool = False) -> list[ShellToken]:
-        """Return the tokens up to the end of the text, or to the closing parenthesis."""
+        """Return the tokens up to the end of the text.
+
+        With `in_parentheses`, a "(" has just been read, and the tokens end at its ")".
+        """
         tokens: list[ShellToken] = []
-        pending: list[_HereDocument] = []
+        pending: list[_HereDocument] = []  # their text begins after the next line break
         first_line = self._line
-        unclosed = 1
-        while self._take(_SPACE) and self._at < len(self._text):
-            token = self._token(pending)
-            unclosed += {"(": 1, ")": -1}.get(token.text, 0)
-            if in_parentheses and not unclosed:
+        open_parentheses = 1
+        while self._take(_SPACE) and self._position < len(self._text):
+            token = self._read_token(pending)
+            open_parentheses += {"(": 1, ")": -1}.get(token.text, 0)
+            if in_parentheses and not open_parentheses:
                 break
             while pending and token.text == "\n":
-                self._fill(pending.pop(0))
+                self._read_here_document(pending.pop(0))
             is_blank_line = token.text == "\n" and (not tokens or tokens[-1].text == "\n")
             if not is_blank_line:
-                (self._operators if token.kind is TokenKind.OPERATOR else self._steps).add()
+                counter = self._operators if token.kind is TokenKind.OPERATOR else self._steps
+                counter.add()
                 tokens.append(token)
         for document in pending:
             self._refuse_endless(document)
-        if in_parentheses and unclosed:
-            self._problems.cannot_read(first_line, "a parenthesis that is not closed", _CLOSE_IT)
+        if in_parentheses and open_parentheses:
+            self._problems.cannot_read(first_line, "a parenthesis that is not closed", _CLOSE_HINT)
         return tokens
 
     def _take(self, pattern: str) -> re.Match[str] | None:
-        """Go past the pattern, if the text has it here."""
-        match = re.compile(pattern).match(self._text, self._at)
+        """Match a pattern at the current position, and move past it. Return None if it fails."""
+        match = re.compile(pattern).match(self._text, self._position)
         if match:
-            self._at = match.end()
+            self._position = match.end()
             self._line += match[0].count("\n")
         return match
 
     def _refuse(self, line: int, what: str, hint: str) -> Literal:
+        """Report an unsupported construct, and return the part that takes its place in a word."""
         self._problems.cannot_read(line, what, hint)
         return Literal(UNKNOWN)
 
-    def _inner(self, text: str, line: int) -> "_Scanner":
-        """Return a scanner for a part of the text, with the same limits."""
+    def _nested_scanner(self, text: str, line: int) -> "_Scanner":
+        """Return a scanner for a nested text that begins in `line`. It shares the counters."""
         inner = copy.copy(self)
         inner._text = text
-        inner._at = 0
+        inner._position = 0
         inner._line = line
         return inner
 
-    def _token(self, pending: list[_HereDocument]) -> ShellToken:
+    def _read_token(self, pending: list[_HereDocument]) -> ShellToken:
         line = self._line
         if match := self._take(_REDIRECTION):
-            return self._redirection(match[1], pending)
+            return self._read_redirection(match[1], pending)
         if match := self._take(_OPERATOR):
             return ShellToken(TokenKind.OPERATOR, line, match[0])
-        return ShellToken(TokenKind.WORD, line, word=self._word())
+        return ShellToken(TokenKind.WORD, line, word=self._read_word())
 
-    def _redirection(self, operator: str, pending: list[_HereDocument]) -> ShellToken:
+    def _read_redirection(self, operator: str, pending: list[_HereDocument]) -> ShellToken:
+        """Read the target of a redirection. A here-document is appended to `pending`."""
         line = self._line
-        target = self._word()
+        target = self._read_word()
         is_literal = all(isinstance(part, Literal) for part in target)
         if operator in ("<<", "<<-") and target and is_literal:
             pending.append(_HereDocument(line, target, operator == "<<-", []))
             return ShellToken(TokenKind.INPUT, line, word=pending[-1].body)
         text = operator + _literal_text(target)
-        if is_literal and _HARMLESS.fullmatch(text):
+        if is_literal and _HARMLESS_REDIRECTION.fullmatch(text):
             return ShellToken(TokenKind.OUTPUT, line, text)
         hint = "leave it out" if ">" in operator else "name the file with -f, or use -f - <<EOF"
         unknown = self._refuse(line, "a redirection, except to /dev/null", hint)
         return ShellToken(TokenKind.INPUT, line, word=[unknown])
 
-    def _fill(self, document: _HereDocument) -> None:
-        """Read the text of a here-document."""
+    def _read_here_document(self, document: _HereDocument) -> None:
+        """Read the lines of a here-document up to its end mark, and store them in its `body`."""
         mark = _literal_text(document.mark)
+        # With a quoted mark, as in <<'EOF', bash expands nothing and does not join lines.
         is_quoted = any(part.is_quoted for part in document.mark)
         first_line = self._line
         lines: list[str] = []
@@ -168,36 +195,39 @@ class _Scanner:
         if is_quoted:
             document.body.append(Literal("".join(lines)))
         else:
-            inner = self._inner("".join(lines), first_line)
-            document.body.extend(inner._parts(_IN_HERE_DOCUMENT, is_quoted=True))
+            inner = self._nested_scanner("".join(lines), first_line)
+            document.body.extend(inner._read_parts(_IN_HERE_DOCUMENT, is_quoted=True))
 
     def _refuse_endless(self, document: _HereDocument) -> None:
         hint = "end it with a line that has only its mark"
         document.body.append(self._refuse(document.line, "a here-document without an end", hint))
 
-    def _word(self) -> Word:
+    def _read_word(self) -> Word:
         line = self._line
-        word = self._parts(_BARE, is_quoted=False)
+        word = self._read_parts(_UNQUOTED, is_quoted=False)
+        # A single quote or a backslash is only left over if it is incomplete.
         if self._take(r"['\\][\s\S]*"):
-            word.append(self._refuse(line, "a quote or a backslash that is not closed", _CLOSE_IT))
-        if _EXPANDED.search(unquoted_text(word)):
+            word.append(
+                self._refuse(line, "a quote or a backslash that is not closed", _CLOSE_HINT)
+            )
+        if _BRACES_OR_TILDE.search(unquoted_text(word)):
             hint = "put JSON in single quotes, and write out names and paths"
             word.append(self._refuse(line, "braces or a ~ that a shell would expand", hint))
         return word
 
-    def _parts(self, quoting: _Quoting, *, is_quoted: bool) -> list[WordPart]:
-        """Return the parts up to the first character that ends this kind of text."""
+    def _read_parts(self, quoting: _Quoting, *, is_quoted: bool) -> list[WordPart]:
+        """Return the parts of a word, up to the first character that ends this kind of text."""
         self._depth += 1
         require_depth(self._depth)
         parts: list[WordPart] = []
-        while self._take(r"(?:\\\n)*+"):
+        while self._take(r"(?:\\\n)*+"):  # skips line continuations, and always matches
             if match := self._take(quoting.escaped):
                 parts.append(Literal("".join(match.groups(""))))
             elif match := self._take(quoting.plain):
                 parts.append(Literal(match[0], is_quoted))
             elif quoting is not _IN_DOUBLE_QUOTES and self._take('"'):
-                parts += self._double_quoted()
-            elif part := self._expansion(is_quoted=is_quoted):
+                parts += self._read_double_quoted()
+            elif part := self._read_expansion(is_quoted=is_quoted):
                 parts.append(part)
             else:
                 break
@@ -205,45 +235,49 @@ class _Scanner:
         self._depth -= 1
         return parts
 
-    def _double_quoted(self) -> Word:
+    def _read_double_quoted(self) -> Word:
+        """Return the parts between double quotes. The opening quote has been read."""
         line = self._line
-        parts = self._parts(_IN_DOUBLE_QUOTES, is_quoted=True)
+        parts = self._read_parts(_IN_DOUBLE_QUOTES, is_quoted=True)
         if not self._take('"'):
-            return [self._refuse(line, "a quote that is not closed", _CLOSE_IT)]
+            return [self._refuse(line, "a quote that is not closed", _CLOSE_HINT)]
         return parts or [Literal("")]
 
-    def _expansion(self, *, is_quoted: bool) -> WordPart | None:
+    def _read_expansion(self, *, is_quoted: bool) -> WordPart | None:
+        """Read `$NAME`, `${...}`, `$(...)` or backquotes. Return None if no expansion follows."""
         line = self._line
         if match := self._take(r"\$([A-Za-z_](?:[A-Za-z0-9_]|\\\n)*+)"):
             return Variable(match[1].replace("\\\n", ""), is_quoted)
         if self._take(r"\$\{"):
-            return self._in_braces(is_quoted=is_quoted)
+            return self._read_braced_variable(is_quoted=is_quoted)
         if self._take(r"\$\((?!\()"):
             tokens = self.tokens(in_parentheses=True)
             return Substitution(statements_of(tokens, self._problems), is_quoted)
         if match := self._take(r"`([^`\\]*)`"):
-            tokens = self._inner(match[1], line).tokens()
+            tokens = self._nested_scanner(match[1], line).tokens()
             return Substitution(statements_of(tokens, self._problems), is_quoted)
-        return self._other_expansion(is_quoted=is_quoted)
+        return self._read_other_expansion(is_quoted=is_quoted)
 
-    def _in_braces(self, *, is_quoted: bool) -> WordPart:
+    def _read_braced_variable(self, *, is_quoted: bool) -> WordPart:
+        """Read the rest of `${NAME}` or `${NAME:-default}`, after the opening brace."""
         line = self._line
         name = self._take(NAME)
-        default = self._parts(_IN_DEFAULT, is_quoted=is_quoted) if self._take(":-") else None
+        default = self._read_parts(_IN_DEFAULT, is_quoted=is_quoted) if self._take(":-") else None
         if name and self._take(r"\}"):
             return Variable(name[0], is_quoted, default)
         self._take(r"[^}\n]*\}?")
         hint = "use ${NAME} or ${NAME:-default}, or write out the value"
         return self._refuse(line, "this form of ${...}", hint)
 
-    def _other_expansion(self, *, is_quoted: bool) -> WordPart | None:
+    def _read_other_expansion(self, *, is_quoted: bool) -> WordPart | None:
+        """Refuse an unsupported expansion, or read a plain "$". Return None if neither follows."""
         line = self._line
         if not is_quoted and self._take(r"""\$'(?:\\.|[^'])*+'?|\$(?=")"""):
             return self._refuse(line, "a $ before a quote", "use plain quotes")
-        for pattern, (what, hint) in _REFUSED.items():
+        for pattern, (what, hint) in _UNSUPPORTED_EXPANSIONS.items():
             if match := self._take(pattern):
                 if match[0].endswith("("):
-                    self.tokens(in_parentheses=True)
+                    self.tokens(in_parentheses=True)  # skip to the closing parenthesis
                 return self._refuse(line, what, hint)
         return Literal("$") if self._take(r"\$") else None
 

@@ -1,4 +1,10 @@
-"""ShellSession: hands the expanded lines of one run of a script to its `Runner`."""
+"""Turns the expanded lines of a shell script into commands, and hands them to a `Runner`.
+
+This is where the shell interpreter of `kschedx try` meets kubectl and Helm. The runner either
+simulates the commands, or is a "rehearsal" without a cluster, which only finds the lines that
+cannot be read. Such a line is "refused": its error is reported, and it counts as a success whose
+output is `UNKNOWN`, so that the lines after it are read too.
+"""
 
 from collections import Counter
 from collections.abc import Callable, Sequence
@@ -29,18 +35,18 @@ _Result = TypeVar("_Result")
 
 
 class ShellSession:
-    """The commands of one run. Its methods return whether they succeed, or raise ShellError."""
+    """The kubectl and Helm commands of one run of a script. `refuse` reports an error."""
 
     def __init__(
         self, lines: LineReader, runner: Runner, refuse: Callable[[KschedxError], None]
     ) -> None:
         self.is_skipping = False
-        """Whether bash skips the current statement. Its commands are only listed."""
+        """Whether bash skips the current statement. Its commands are then not carried out."""
         self._lines = lines
         self._runner = runner
         self._refuse = refuse
-        self._seen = Counter[Line]()
-        self._count = Counted(MAX_COMMANDS, "commands")
+        self._repetitions = Counter[Line]()
+        self._command_counter = Counted(MAX_COMMANDS, "commands")
 
     def attempt(
         self,
@@ -48,7 +54,7 @@ class ShellSession:
         *arguments: _Arguments.args,
         **keywords: _Arguments.kwargs,
     ) -> _Result | None:
-        """Return what a function reads, or else report its error."""
+        """Call `read` and return its result. Report a KschedxError, and then return None."""
         try:
             return read(*arguments, **keywords)
         except KschedxError as error:
@@ -56,7 +62,12 @@ class ShellSession:
             return None
 
     def run(self, line: Line, *, must_only_read: bool = False) -> bool:
-        commands = self._commands(line)
+        """Run a line, and return whether it succeeds.
+
+        Raises ShellError for an unsupported program. With `must_only_read`, it also does so for a
+        command that changes the cluster.
+        """
+        commands = self._commands_of(line)
         if must_only_read and not all(command.without_effect for command in commands):
             # A program such as head would end the command early.
             problem = "a pipe for display is read only after a command that changes nothing"
@@ -66,8 +77,8 @@ class ShellSession:
     def query(self, line: Line, place: str) -> tuple[str, bool]:
         """Run a `kubectl get`, and return its output and whether it succeeds.
 
-        A line that was refused counts as a success with an unknown output, so that the lines after
-        it are read too. `place` says where the command stands, for a message.
+        Raises ShellError for any other command. `place` says where the command stands, such as
+        "before xargs", for the message.
         """
         arguments = kubectl_arguments(line.words)
         hint = "use kubectl get, or write out the value"
@@ -77,22 +88,24 @@ class ShellSession:
             raise unread_program(line.words, place, hint)
         if leading_arguments(arguments)[:1] != ["get"]:
             raise ShellError(f"of kubectl, only get is read {place}", hint)
-        commands = self._commands(line)
+        commands = self._commands_of(line)
         if not commands:
             return UNKNOWN, True
         query = self.attempt(parse_query, (*self._lines.default_arguments(line), *arguments))
         if query is None:
             return UNKNOWN, True
         if self._runner.is_rehearsal or self._runner.has_stopped or self.is_skipping:
+            # There is no cluster to ask, or bash would not get here, so the output is made up.
             return query.sample(), all(map(self._carry_out, commands))
-        return self._answer(query, line.number)
+        return self._answer_query(query, line.number)
 
     def printed_manifest(self, line: Line) -> str:
         """Return what a `kubectl create --dry-run` before a pipe prints. Raises KschedxError."""
         program, *arguments = line.words or ("",)
         return piped_manifest((program, *self._lines.default_arguments(line), *arguments))
 
-    def _answer(self, query: Query, line: int) -> tuple[str, bool]:
+    def _answer_query(self, query: Query, line: int) -> tuple[str, bool]:
+        """Return what a query prints in the simulated cluster, and whether it succeeds."""
         text, errors = self.attempt(query.answer, self._runner.server().snapshot) or (UNKNOWN, [])
         notes = [] if text.strip() or errors else [f"in line {line}, kubectl get prints nothing"]
         request = Request(refusals=list(errors), notes=notes)
@@ -105,23 +118,24 @@ class ShellSession:
             return True
         return self._runner.run(command)
 
-    def _commands(self, line: Line) -> Sequence[Command]:
+    def _commands_of(self, line: Line) -> Sequence[Command]:
         """Return the commands of a line; none if it cannot be read."""
         program = program_of(line.words)
         if program not in READ_PROGRAMS and UNKNOWN not in program:
             raise unread_program(line.words)
-        self._count.add()
-        return self.attempt(self._read, line) or ()
+        self._command_counter.add()
+        return self.attempt(self._parse_line, line) or ()
 
-    def _read(self, line: Line) -> Sequence[Command]:
+    def _parse_line(self, line: Line) -> Sequence[Command]:
+        """Parse a line into commands; none if the line depends on something that was refused."""
         arguments = kubectl_arguments(line.words) or []
         if has_unknown(line):
             if arguments and UNKNOWN not in "".join(leading_arguments(arguments)[:1]):
                 parse_call(arguments)  # a wrong verb or flag is wrong with any value
             return ()
-        self._seen[line] += 1
+        self._repetitions[line] += 1
         try:
-            return self._lines.commands(line, self._seen[line])
+            return self._lines.commands(line, self._repetitions[line])
         except NoObjectError as error:
             if self._runner.is_rehearsal:
                 raise
@@ -134,5 +148,5 @@ class ShellSession:
 
 
 def has_unknown(line: Line) -> bool:
-    """Return whether a line depends on something that was refused."""
+    """Return whether a line has a value that could not be read, such as an unset variable."""
     return any(UNKNOWN in text for text in (*line.words, line.stdin or ""))

@@ -1,4 +1,9 @@
-"""The tree of a script. It has a type for everything that is read, and for nothing else."""
+"""The syntax tree of a shell script that `kschedx try` reads.
+
+A script is a list of `Chain`s such as `a | b && c`. A chain consists of pipelines and loops, a
+pipeline of `SimpleCommand`s, and a command of `Word`s. The word `web-$ENV` has two parts, a
+`Literal` and a `Variable`. Unsupported constructs, such as `if`, have no type here.
+"""
 
 from __future__ import annotations
 
@@ -8,8 +13,12 @@ from typing import Final, TypeAlias
 from kschedx.base.record import Record
 
 NAME: Final = "[A-Za-z_][A-Za-z0-9_]*"
+"""The pattern of a shell variable's name."""
 UNKNOWN: Final = "\0"
-"""The value of what was refused. With it, the reading goes on to the other lines."""
+"""The placeholder for a value that could not be read. No real script has this character.
+
+It lets the reading go on after an error, so that the errors of later lines are found too.
+"""
 
 
 class Literal(Record):
@@ -43,7 +52,7 @@ class SimpleCommand(Record):
 
     words: Sequence[Word]
     stdin: Word | None = None
-    """Its here-document."""
+    """The text of the command's here-document; None if it has none."""
     redirects_output: bool = False
     """Whether its standard output is discarded, or mixed with its errors."""
 
@@ -73,7 +82,11 @@ Chain: TypeAlias = Sequence[Pipeline | ForLoop | OrTrue]
 
 
 def unquoted_text(word: Word) -> str:
-    """Return what a shell looks at for keywords, braces and patterns. A quote marks all else."""
+    """Return a word's unquoted text, with a single quote in place of each other part.
+
+    A shell looks only at unquoted text for keywords, braces and file patterns. For example,
+    `a"b"$C*` gives `a''*`.
+    """
     return "".join(
         part.text if isinstance(part, Literal) and not part.is_quoted else "'" for part in word
     )

@@ -1,4 +1,10 @@
-"""The risks that the Ready pods of each workload show: too few of them, or none any more."""
+"""Finds the workloads that a change leaves with too few Ready pods, for a time or for good.
+
+The input is an `Effect` for each workload: its Ready pods before the change, at the lowest and in
+the end. Those are ranges, because the change is simulated in several orders of events. A risk is
+certain if it shows in every order. For example, 3 Ready pods, then 0, and 3 in the end give the
+outage "Deployment shop/web would have no Ready pod for about 30s". A "loss" is a drop that lasts.
+"""
 
 import sys
 from collections.abc import Iterable, Iterator, Sequence
@@ -37,42 +43,56 @@ from kschedx.replay.simulate.events import Disruption
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.world import World
 
-_ASKED_FOR: Final = {Disruption.EVICTED, Disruption.DELETED, Disruption.TAINTED}
+_INTENDED_DISRUPTIONS: Final = {Disruption.EVICTED, Disruption.DELETED, Disruption.TAINTED}
 """The ways in which the user stops a pod on purpose."""
 
 
 def detect(change: ChangeResult) -> Iterator[Risk]:
     """Yield the risks of each workload, and those of the control plane and of webhooks."""
     world = change.world
-    drain = change.drain
-    unknown = {e.worst.owner for e in change.rollouts if e.outcome is RolloutOutcome.NOT_CHECKED}
-    feared = drain.worst.needing_recovery(drain.run.losing) if drain and world.settled else ()
-    effects = (
-        # How a rollout ends may be unknown. The pods that it stops first are gone all the same.
-        replace(e, not_checked="its rollout is not checked")
-        if e.is_short and e.owner in unknown
-        else e
-        for e in (change.effects if world.settled else ())
-        if not (e.is_short and str(e.owner) in feared)
-    )
-    for place, risk in enumerate(sorted(workload_risks(world, effects), key=lambda e: e.order)):
-        yield explained(risk, change) if place < change.options.explains else risk
-    if world.stopped_because:  # this comes before the loss of any workload
+    risks = sorted(workload_risks(world, _effects_to_judge(change)), key=lambda risk: risk.order)
+    for position, risk in enumerate(risks):
+        # Finding a cause takes a replay of the scheduler, so only the worst risks get one.
+        yield explained(risk, change) if position < change.options.explains else risk
+    if world.stopped_because:
         clause = "the control plane would stop, and replace no pod"
+        # The weight puts this before the loss of any workload.
         yield Risk(RiskCode.LOSS, None, clause, world.stopped_because, weight=(sys.maxsize,))
-    yield from _of_webhooks(world)
-    yield from _deleted(change)
+    yield from _webhook_risks(world)
+    yield from _deletions_without_effect(change)
     for origin in change.preemptions:
-        victims = risks_of_victims(change.placed.world, origin.effects)
-        yield from caused_by_preemption(origin, victims)
+        victim_risks = risks_of_victims(change.placed.world, origin.effects)
+        yield from caused_by_preemption(origin, victim_risks)
+
+
+def _effects_to_judge(change: ChangeResult) -> Iterator[Effect]:
+    """Yield the change's effects, but omit or mark those whose lasting loss is only a guess."""
+    if not change.world.settled:  # the simulation has reached no final state
+        return
+    unchecked_rollouts = {
+        rollout.worst.owner
+        for rollout in change.rollouts
+        if rollout.outcome is RolloutOutcome.NOT_CHECKED
+    }
+    # In a drain, these workloads lose pods only if the new pods stay unready like old ones.
+    drain = change.drain
+    needing_recovery = drain.worst.needing_recovery(drain.run.losing) if drain else ()
+    for effect in change.effects:
+        if effect.is_short and str(effect.owner) in needing_recovery:
+            continue
+        if effect.is_short and effect.owner in unchecked_rollouts:
+            # How the rollout ends is unknown. The pods that it stops first are gone all the same.
+            yield replace(effect, not_checked="its rollout is not checked")
+        else:
+            yield effect
 
 
 def explained(risk: Risk, change: ChangeResult) -> Risk:
-    """Return a loss with the reason why the pods do not come back."""
+    """Add to a loss the reason why its pods do not come back. Return any other risk as it is."""
     if risk.code is not RiskCode.LOSS or risk.effect is None or risk.effect.owner.kind == BARE_POD:
         return risk
-    if (own := change.summaries.get(risk.effect.owner)) and own.cause:
-        return replace(risk, cause=own.reason)
+    if (summary := change.summaries.get(risk.effect.owner)) and summary.cause:
+        return replace(risk, cause=summary.reason)
     world = change.run_with(risk).world
     new_pod = "" if risk.cause else "its new pod"
     why = why_missing(world, risk.effect.owner, new_pod)
@@ -81,26 +101,39 @@ def explained(risk: Risk, change: ChangeResult) -> Risk:
     return replace(risk, cause=why.reason or risk.cause, rows=why.rows)
 
 
-def _of_webhooks(world: World) -> Iterator[Risk]:
-    """Yield the harm to all other workloads if a webhook loses its last Ready pod."""
-    down = sorted({each.webhook.name for each in world.webhooks.without_endpoint()})
-    brief = sorted(world.webhooks.interrupted.keys() - down)
-    worst = ", or for good if it refuses its own new pod" if world.webhooks.doubted else ""
-    for names, when in ((down, "from then on"), (brief, f"until it is back{worst}")):
-        if names:
-            hooks = noun_and_names("admission webhook", names)
-            clause = f"new pods that need {hooks} would be refused {when}"
-            risk = Risk(RiskCode.OUTAGE, None, clause, "it loses its last Ready pod")
-            # That concerns every workload, so it comes before the webhook's own outage.
-            yield replace(risk, weight=(2,), is_unavoidable=names is brief and not worst)
+def _webhook_risks(world: World) -> Iterator[Risk]:
+    """Yield the harm to all other workloads if an admission webhook loses its last Ready pod."""
+    down_for_good = sorted({served.webhook.name for served in world.webhooks.without_endpoint()})
+    if down_for_good:
+        yield _webhook_outage(down_for_good, "from then on")
+    interrupted = sorted(world.webhooks.interrupted.keys() - down_for_good)
+    if not interrupted:
+        return
+    if world.webhooks.doubted:  # a webhook's own new pod was created while the webhook was down
+        yield _webhook_outage(
+            interrupted, "until it is back, or for good if it refuses its own new pod"
+        )
+    else:
+        yield replace(_webhook_outage(interrupted, "until it is back"), is_unavoidable=True)
 
 
-def _deleted(change: ChangeResult) -> Iterator[Risk]:
-    """Yield the deleted workloads that no effect shows, such as CronJobs."""
+def _webhook_outage(names: list[str], duration: str) -> Risk:
+    hooks = noun_and_names("admission webhook", names)
+    clause = f"new pods that need {hooks} would be refused {duration}"
+    # This concerns every workload. The weight puts it before the outage of the webhook's own
+    # workload, whose weight begins with 0 or 1.
+    return Risk(RiskCode.OUTAGE, None, clause, "it loses its last Ready pod", weight=(2,))
+
+
+def _deletions_without_effect(change: ChangeResult) -> Iterator[Risk]:
+    """Yield a risk for each deleted workload that has no `Effect`, such as a CronJob."""
     world = change.world
-    shown = {each.workload for each in change.effects}
-    for write in (each for each in change.writes if each.is_deletion and each.name not in shown):
-        if (item := write.old) is None or world.snapshot.get(type(item), key_of(item)):
+    with_effect = {effect.workload for effect in change.effects}
+    for write in change.writes:
+        if not write.is_deletion or write.name in with_effect:
+            continue
+        item = write.old
+        if item is None or world.snapshot.get(type(item), key_of(item)):  # it may be created again
             continue
         is_scheduled = isinstance(item, PodOwner) and item.runs_on_schedule
         if isinstance(item, Rollable) or is_scheduled or BY_TYPE.get(type(item)) in OPERATED:
@@ -110,73 +143,89 @@ def _deleted(change: ChangeResult) -> Iterator[Risk]:
 
 def risks_of_victims(world: World, effects: Iterable[Effect]) -> Sequence[Risk]:
     """Return the risks of the workloads that new pods preempt, the worst first."""
-    return Assessment.of(workload_risks(world, (e for e in effects if e.is_bystander))).risks
+    victim_effects = (effect for effect in effects if effect.is_bystander)
+    return Assessment.of(workload_risks(world, victim_effects)).risks
 
 
 def caused_by_preemption(origin: RiskOrigin, risks: Sequence[Risk]) -> list[Risk]:
-    """Return the risks of the victims. If these are new pods too, they have none of their own."""
-    found = [risk.caused_by(RiskTopic.PREEMPTS, origin) for risk in risks]
-    return found or [Risk.of(RiskCode.PREEMPTION, RiskTopic.PREEMPTS, origin)]
+    """Return the victims' `risks`, with the preempting workload `origin` as their cause.
+
+    Victims that are new pods themselves have no risks. Then one risk for the preemption is
+    returned.
+    """
+    victim_risks = [risk.caused_by(RiskTopic.PREEMPTS, origin) for risk in risks]
+    return victim_risks or [Risk.of(RiskCode.PREEMPTION, RiskTopic.PREEMPTS, origin)]
 
 
 def workload_risks(world: World, effects: Iterable[Effect]) -> Iterator[Risk]:
     """Yield the risks of each workload. A loss has no cause yet, since that takes a replay."""
     for effect in effects:
         if not effect.is_routine:
-            yield from _Touched(world, effect).risks()
+            yield from _WorkloadRisks(world, effect).risks()
 
 
 def preemptors_of(victim: Owner, world: World) -> list[LivePod]:
-    """Return the pods that have preempted those of a workload, as they were while they waited."""
+    """Return the pods that have preempted pods of the workload `victim`, in their Pending state."""
     keys = {live.key for live in active_pods_of(victim, world.initial.store)}
     preemptions = (event for event in world.events if event.code == "preempts")
     return [event.pod for event in preemptions if keys.intersection(event.facts["victims"])]
 
 
-class _Touched(Record, dict=True):
-    """One workload that a change touches."""
+class _WorkloadRisks(Record, dict=True):
+    """Finds and words the risks of one workload that a change touches."""
 
     world: World
     effect: Effect
 
     def risks(self) -> Iterator[Risk]:
+        """Yield the workload's risks, without those that a worse one implies."""
         effect = self.effect
         is_lost = effect.is_short and not (
             effect.not_checked or why_undecided(self.world, effect.owner)
         )
         if is_lost:
-            yield self._loss()
+            yield self._loss_risk()
         if effect.goes_down and not (is_lost and effect.ends_down):
-            yield self._downtime()
+            yield self._downtime_risk()
         elif effect.broken_budgets and not is_lost and not self._is_mostly_removed:
-            yield self._below_budget()
+            yield self._below_budget_risk()
         elif Disruption.PREEMPTED in effect.disruptions and not is_lost:
-            yield self._preemption()
-        is_said = is_lost or effect.goes_down or effect.broken_budgets or self._is_mostly_removed
-        if self._loses_majority and not is_said:
-            yield self._no_majority()
-        yield from self._removal()
+            yield self._preemption_risk()
+        has_worse_risk = (
+            is_lost or effect.goes_down or effect.broken_budgets or self._is_mostly_removed
+        )
+        if self._loses_majority and not has_worse_risk:
+            yield self._no_majority_risk()
+        yield from self._removal_risks()
 
     @cached_property
-    def _pods(self) -> list[LivePod]:
+    def _pods_before(self) -> list[LivePod]:
         """The workload's pods before the change."""
         return active_pods_of(self.effect.owner, self.world.initial.store)
 
     @property
-    def _item(self) -> Workload | None:
+    def _workload_after(self) -> Workload | None:
+        """The workload after the change; None if it is deleted, or is a bare pod."""
         return self.world.store.workloads.get(self.effect.owner)
 
     def _risk(
         self, code: RiskCode, what: str, note: str, cause: str = "", *, is_certain: bool = True
     ) -> Risk:
+        """Return a risk of this workload, with a weight that sorts it among those of others.
+
+        `what` continues "WORKLOAD would", as in "be deleted". `note` ends the workload's line in
+        the table of Ready pods, and `cause` is a clause on why.
+        """
         effect = self.effect
         clause = f"{effect_workload_name(effect)} {certainty_verb(is_certain=is_certain)} {what}"
         is_down = effect.ends_down if code is RiskCode.LOSS else effect.goes_down
         is_partly_lost = code is RiskCode.LOSS and not is_down
         breaks_budget = is_partly_lost and any(budgets_left_broken(self.world, effect.owner))
-        weight = is_down, breaks_budget, *weight_of(self._pods)
-        if code is RiskCode.OUTAGE and Disruption.PREEMPTED in effect.disruptions:
-            note = note if effect.is_short else f"preempted, {note}"  # a loss says it itself
+        weight = (is_down, breaks_budget, *weight_of(self._pods_before))
+        # If the workload stays short of pods, the note of its loss says "preempted" already.
+        is_preempted = Disruption.PREEMPTED in effect.disruptions
+        if code is RiskCode.OUTAGE and is_preempted and not effect.is_short:
+            note = f"preempted, {note}"
         return Risk(
             code,
             effect.workload,
@@ -188,12 +237,13 @@ class _Touched(Record, dict=True):
             weight=weight,
         )
 
-    def _loss(self) -> Risk:
+    def _loss_risk(self) -> Risk:
+        """Return the risk that the workload ends with fewer Ready pods than it had and wants."""
         effect = self.effect
-        left = self.effect.after.min
+        ready_in_end = effect.after.min
         is_certain = effect.is_surely_short
         is_preempted = Disruption.PREEMPTED in effect.disruptions
-        cause = self._preemptor if is_preempted else ""
+        cause = self._preemption_clause if is_preempted else ""
         if effect.owner.kind == BARE_POD:
             what = "not come back"
             note = "gone" if is_certain else "may be gone"
@@ -201,12 +251,12 @@ class _Touched(Record, dict=True):
         elif failure_of(self.world, effect.owner):
             what = "fail"
             note = "fails" if is_certain else "may fail"
-        elif not left:
+        elif not ready_in_end:
             is_certain = not effect.after.max
             what = "end with no Ready pod"
             note = "stays down" if is_certain else "may stay down"
         else:
-            count = format_range(left, effect.after.max if is_certain else left)
+            count = format_range(ready_in_end, effect.after.max if is_certain else ready_in_end)
             stays = "stays" if is_certain else "may stay"
             what = f"end with {count} of {effect.before} pods Ready"
             note = f"{stays} short"
@@ -216,9 +266,10 @@ class _Touched(Record, dict=True):
         note = self._with_quorum(f"preempted, {note}" if is_preempted else note)
         return self._risk(RiskCode.LOSS, what, note, cause, is_certain=is_certain)
 
-    def _downtime(self) -> Risk:
+    def _downtime_risk(self) -> Risk:
+        """Return the risk that the workload has no Ready pod for a time."""
         effect = self.effect
-        time = self._duration(effect.down_seconds)
+        time = self._describe_duration(effect.down_seconds)
         risk = self._risk(
             RiskCode.OUTAGE,
             f"have no Ready pod {time}",
@@ -226,46 +277,51 @@ class _Touched(Record, dict=True):
             self._why_stopped,
             is_certain=not effect.lowest.max,
         )
-        is_job = workload_kind(effect.owner.kind).runs_to_completion  # it serves nobody meanwhile
-        is_only_way = len(self._pods) == 1 and _ASKED_FOR.issuperset(effect.disruptions)
-        if claims := exclusive_claims(self._item):
+        # Two outages only call for caution: that of a Job, which serves no requests, and that of a
+        # single replica which the user restarts or stops on purpose.
+        is_job = workload_kind(effect.owner.kind).runs_to_completion
+        is_intended = len(self._pods_before) == 1 and _INTENDED_DISRUPTIONS.issuperset(
+            effect.disruptions
+        )
+        if claims := exclusive_claims(self._workload_after):
             why = f"Recreate keeps two pods from writing to {noun_and_names('claim', claims)}"
             risk = replace(risk, rows=(Row(Label.NOTE, f"the gap is expected, as {why}"),))
-        return replace(risk, is_unavoidable=is_job or is_only_way)
+        return replace(risk, is_unavoidable=is_job or is_intended)
 
-    def _below_budget(self) -> Risk:
+    def _below_budget_risk(self) -> Risk:
         effect = self.effect
-        time = self._duration(effect.dip_seconds)
+        time = self._describe_duration(effect.dip_seconds)
         what = f"be below its budget {time}, with {effect.lowest.min} of {effect.before} pods Ready"
         note = self._with_quorum(f"below its budget {time}")
         is_certain = effect.lowest.min == effect.lowest.max
         return self._risk(RiskCode.OUTAGE, what, note, self._why_stopped, is_certain=is_certain)
 
-    def _preemption(self) -> Risk:
+    def _preemption_risk(self) -> Risk:
         effect = self.effect
         pods = format_count(max(effect.evicted.max, 1), "pod")
         if 0 < effect.evicted.min < effect.evicted.max:
             pods = f"up to {pods}"
-        time = f" {self._duration(effect.dip_seconds)}" if effect.dips else ""
+        time = f" {self._describe_duration(effect.dip_seconds)}" if effect.dips else ""
         return self._risk(
             RiskCode.PREEMPTION,
             f"lose {pods}{time}",
             "preempted",
-            self._preemptor,
+            self._preemption_clause,
             is_certain=effect.evicted.min > 0,
         )
 
     @property
     def _loses_majority(self) -> bool:
-        members = len(self._pods)
+        """Whether a workload that may need a quorum had a majority of Ready pods, and loses it."""
+        members = len(self._pods_before)
         effect = self.effect
-        had_one = 2 * effect.before > members
-        return had_one and lacks_majority(self._item, effect.lowest.min, members)
+        had_majority = 2 * effect.before > members
+        return had_majority and lacks_majority(self._workload_after, effect.lowest.min, members)
 
-    def _no_majority(self) -> Risk:
+    def _no_majority_risk(self) -> Risk:
         effect = self.effect
-        members = len(self._pods)
-        time = self._duration(effect.dip_seconds)
+        members = len(self._pods_before)
+        time = self._describe_duration(effect.dip_seconds)
         return self._risk(
             RiskCode.NO_MAJORITY,
             f"have only {effect.lowest.min} of its {members} pods Ready {time}",
@@ -276,35 +332,37 @@ class _Touched(Record, dict=True):
 
     @property
     def _is_mostly_removed(self) -> bool:
+        """Whether the change itself scales the workload to less than half of its Ready pods."""
         return self.effect.is_subject and 2 * self.effect.wanted < self.effect.before
 
-    def _removal(self) -> Iterator[Risk]:
+    def _removal_risks(self) -> Iterator[Risk]:
+        """Yield a risk if the workload is deleted, leaves nodes, or is mostly scaled away."""
         effect = self.effect
-        item = self._item
+        item = self._workload_after
         if item is None:
             stored = self.world.initial.store.workloads.get(effect.owner)
-            was_in_use = self._pods or isinstance(stored, Rollable)
+            was_in_use = self._pods_before or isinstance(stored, Rollable)
             if effect.is_subject and was_in_use and not effect.wanted:
                 cause = "its pods keep running without it" if effect.after.min else ""
                 yield self._risk(RiskCode.REMOVED, "be deleted", "deleted", cause)
         elif item.one_per_node:
             if nodes := self._abandoned_nodes():
-                where = inflect(len(nodes), nodes[0], f"{len(nodes)} nodes")
-                exclusion = why_excluded(item, self.world.cluster.nodes[nodes[0]])
-                cause = f"it {exclusion[0]}" if exclusion else ""
-                if Disruption.TAINTED in effect.disruptions:
-                    cause = "it does not tolerate the new taint"
-                yield self._risk(
-                    RiskCode.REMOVED,
-                    f"no longer run on {where}",
-                    f"leaves {format_count(len(nodes), 'node')}",
-                    cause,
-                )
+                yield self._leaving_nodes_risk(item, nodes)
         elif self._is_mostly_removed:
             what = f"go from {effect.before} to {format_count(effect.wanted, 'pod')}"
+            # An autoscaler leaves a workload alone that is scaled to zero.
             scaler = effect.wanted and scaler_of(ObjectIdentity.of(item), self.world.snapshot)
             note = "scaled down, until its autoscaler acts" if scaler else "scaled down"
             yield self._risk(RiskCode.REMOVED, what, note)
+
+    def _leaving_nodes_risk(self, daemon_set: Workload, nodes: Sequence[str]) -> Risk:
+        where = inflect(len(nodes), nodes[0], f"{len(nodes)} nodes")
+        exclusion = why_excluded(daemon_set, self.world.cluster.nodes[nodes[0]])
+        cause = f"it {exclusion[0]}" if exclusion else ""
+        if Disruption.TAINTED in self.effect.disruptions:
+            cause = "it does not tolerate the new taint"
+        note = f"leaves {format_count(len(nodes), 'node')}"
+        return self._risk(RiskCode.REMOVED, f"no longer run on {where}", note, cause)
 
     def _abandoned_nodes(self) -> list[str]:
         """Return the nodes that stay, and from which the change takes a DaemonSet's pod."""
@@ -312,44 +370,53 @@ class _Touched(Record, dict=True):
         effect = self.effect
         if effect.is_short:
             return []
-        served = {
+        nodes_after = {
             live.node or target_node_of(live.pod)
             for live in active_pods_of(effect.owner, world.store)
         }
-        had = {live.node for live in self._pods if live.ready}
-        left = (name for name in had - served if name in world.cluster.nodes)
-        return sorted(name for name in left if not world.is_dead(name))
+        nodes_before = {live.node for live in self._pods_before if live.ready}
+        abandoned = (name for name in nodes_before - nodes_after if name in world.cluster.nodes)
+        return sorted(name for name in abandoned if not world.is_dead(name))
 
-    def _duration(self, seconds: int) -> str:
+    def _describe_duration(self, seconds: int) -> str:
+        """Return the words for how long a drop in Ready pods lasts, such as "for about 30s"."""
         if self.effect.is_short and not seconds:
             return "for an unknown time"
         return f"for about {format_rounded(seconds)}" if self.effect.dips else "from then on"
 
     def _with_quorum(self, note: str) -> str:
-        is_minority = lacks_majority(self._item, self.effect.lowest.min, self.effect.before)
+        """Append "no majority" to a note if the workload may need a quorum, and falls below it."""
+        is_minority = lacks_majority(
+            self._workload_after, self.effect.lowest.min, self.effect.before
+        )
         if is_minority and not has_unknown_roles(self.world, self.effect.owner):
             return f"{note}, no majority"
         return note
 
     @property
-    def _preemptor(self) -> str:
+    def _preemption_clause(self) -> str:
+        """A clause on who preempts the workload's pods."""
         for live in preemptors_of(self.effect.owner, self.world):
             return f"it is preempted by {self.world.store.workload_of(live) or Owner.of(live.pod)}"
         return "it is preempted"
 
     @property
     def _why_stopped(self) -> str:
+        """A clause on why so many of the workload's pods stop at once; may be empty."""
         effect = self.effect
-        item = self._item
+        item = self._workload_after
         if Disruption.PREEMPTED in effect.disruptions:
-            return self._preemptor
-        ready = [live for live in self._pods if live.ready]
+            return self._preemption_clause
+        ready = [live for live in self._pods_before if live.ready]
         if effect.disruptions and Disruption.DELETED not in effect.disruptions:
-            return _where_they_run(ready, len(self._pods)) if effect.goes_down else ""
+            # The pods are stopped through their nodes, as in a drain or a failure.
+            return (
+                _describe_where_pods_run(ready, len(self._pods_before)) if effect.goes_down else ""
+            )
         recreates = isinstance(item, Rollable) and item.recreates and not effect.disruptions
-        if len(self._pods) == 1 and item and item.one_per_node:
+        if len(self._pods_before) == 1 and item and item.one_per_node:
             return "it runs on only one node"
-        if len(self._pods) == 1:
+        if len(self._pods_before) == 1:
             why = ", which its strategy Recreate stops first" if recreates else ""
             return f"it has only one replica{why}"
         if not effect.goes_down:
@@ -359,8 +426,9 @@ class _Touched(Record, dict=True):
         return "all its pods stop before a new one is Ready"
 
 
-def _where_they_run(ready: Sequence[LivePod], total: int) -> str:
+def _describe_where_pods_run(ready: Sequence[LivePod], total: int) -> str:
+    """Return a clause such as "both of its pods run on n1". `total` includes unready pods."""
     nodes = join_few_names(sorted({live.node for live in ready}))
     pod = "pod" if len(ready) == total else "Ready pod"
-    which = {1: f"its only {pod} runs", 2: f"both of its {pod}s run"}
-    return f"{which.get(len(ready), f'all its {pod}s run')} on {nodes}"
+    phrase_by_count = {1: f"its only {pod} runs", 2: f"both of its {pod}s run"}
+    return f"{phrase_by_count.get(len(ready), f'all its {pod}s run')} on {nodes}"

@@ -1,4 +1,10 @@
-"""The disruption budgets that keep nodes from draining after a change."""
+"""Finds the PodDisruptionBudgets that would block the drain of a node after a change.
+
+The harm shows only later, such as in the next cluster upgrade. There are three cases: a budget
+never allows an eviction, as with minAvailable 2 over 2 replicas; it selects the pods of a Job; or
+the simulated drain of a node gets stuck at it. A `Target` is a workload that the change writes. A
+`RiskOrigin` names the object to report, describes the problem, and points to the fields at fault.
+"""
 
 from __future__ import annotations
 
@@ -46,11 +52,12 @@ MAX_DRAINED_NODES: Final = 10
 
 Nodes are tried in order of how many of the budget's pods they run, the most first.
 """
-_OPTIONS: Final = DrainOptions(ignore_daemonsets=True, delete_emptydir_data=True, force=True)
+_DRAIN_OPTIONS: Final = DrainOptions(ignore_daemonsets=True, delete_emptydir_data=True, force=True)
+"""The flags of the simulated drains. With them, kubectl itself refuses no pod."""
 
 
 class _Budget(Record):
-    """A disruption budget that covers a workload of the manifests."""
+    """A disruption budget to check, with the workloads that it covers."""
 
     item: PodDisruptionBudget
     subject: ObjectName
@@ -62,6 +69,7 @@ class _Budget(Record):
 
     @property
     def pods(self) -> int:
+        """The total number of replicas of the covered workloads."""
         return sum(map(replicas_of, self.workloads))
 
     @property
@@ -75,50 +83,62 @@ class _Budget(Record):
 
     @property
     def grows_back(self) -> bool:
-        """Whether an autoscaler adds pods that the simulation lacks."""
+        """Whether an autoscaler will add pods to a covered workload, which the simulation lacks."""
+        # `workloads` has a resized copy in place of such a target's `item`.
         return any(target.item not in self.workloads for target in self.targets)
 
     @property
     def is_subject(self) -> bool:
+        """Whether the risk is reported for the budget itself, and not for a workload."""
         return self.subject == ObjectName.of(self.item)
 
 
 def detect(change: ChangeResult) -> Iterator[Risk]:
-    """Yield the budgets that never allow an eviction, or with which a drain gets stuck."""
+    """Yield a risk for each budget that never allows an eviction, or makes a drain get stuck."""
     options = change.options
     plane = change.plane
     written = _written_budgets(change) if change.looks_ahead else set()
-    has_hooks = any(isinstance(w.new, Workload) and w.old is None for w in change.writes)
-    if not (written or change.targets or (change.looks_ahead and has_hooks)):
+    # A new workload need not be a target. A Helm hook, for example, is not.
+    creates_workload = any(
+        isinstance(write.new, Workload) and write.old is None for write in change.writes
+    )
+    if not (written or change.targets or (change.looks_ahead and creates_workload)):
         return iter(())
     origins = list(_budgets_over_jobs(change, written))
-    drains = _Drains(plane, lambda: change.worst.result.snapshot)
-    earlier = _Drains(plane, lambda: change.before)
-    for key, budget in sorted(_budgets(change, written).items()):
+    drains_after = _Drains(plane, lambda: change.worst.result.snapshot)
+    drains_before = _Drains(plane, lambda: change.before)
+    for key, budget in sorted(_budgets_to_check(change, written).items()):
+        # What a budget blocked before the change is not reported, except with `as_it_stands`.
         old = None if options.as_it_stands else change.before.get(PodDisruptionBudget, key)
-        count = earlier.count_pods(key) if old else 0
-        if old and count and never_allows(old.spec, count):
+        old_pod_count = drains_before.count_pods(key) if old else 0
+        if old and old_pod_count and never_allows(old.spec, old_pod_count):
             continue
         if never_allows(budget.item.spec, budget.pods):
-            origins.append(_never_allowing(budget))
-        # The trial of a fix simulates no drains, as each takes as long as the trial itself.
-        elif (
-            options.explains
-            and not budget.grows_back
-            and (origin := next(_blocked_nodes(budget, drains), None))
-        ):
-            origins += [] if old and earlier.blocked(old, count) else [origin]
+            origins.append(_describe_never_allowing(budget))
+            continue
+        # `explains` is 0 when a fix is tested. Each drain would take as long as that whole test.
+        if not options.explains or budget.grows_back:
+            continue
+        origin = next(_blocked_nodes(budget, drains_after), None)
+        if origin and not (old and drains_before.blocked(old, old_pod_count)):
+            origins.append(origin)
     return (Risk.of(RiskCode.BLOCKS_DRAIN, RiskTopic.BLOCKS_DRAIN, origin) for origin in origins)
 
 
 def _written_budgets(change: ChangeResult) -> set[str]:
-    """Return the keys of the changed budgets, and of the others that are judged as they stand."""
-    names = (write.name for write in change.writes if change.options.as_it_stands)
-    keys = {f"{e.namespace}/{e.name}" for e in names if e.kind == PodDisruptionBudget.kind_name}
-    return keys.union(map(key_of, written_budgets(change.before, change.world.snapshot)))
+    """Return the "namespace/name" of each budget that the change creates or alters.
+
+    With the option `as_it_stands`, a budget that is written without any difference counts too.
+    """
+    keys = set(map(key_of, written_budgets(change.before, change.world.snapshot)))
+    if change.options.as_it_stands:
+        for write in change.writes:
+            if write.name.kind == PodDisruptionBudget.kind_name:
+                keys.add(f"{write.name.namespace}/{write.name.name}")
+    return keys
 
 
-def _never_allowing(budget: _Budget) -> RiskOrigin:
+def _describe_never_allowing(budget: _Budget) -> RiskOrigin:
     workloads = join_few_names([str(ObjectName.of(item)) for item in budget.workloads])
     limit = format_budget_limit(budget.item.spec)
     pods = format_count(budget.pods, "pod")
@@ -137,13 +157,15 @@ def _budgets_over_jobs(change: ChangeResult, in_manifests: Collection[str]) -> I
     """Report disruption budgets that block evictions because they select the pods of a Job.
 
     A budget with `maxUnavailable`, or a percentage in `minAvailable`, needs the replica count
-    of each pod's controller. A Job has no replica count.
+    of each pod's controller. A Job has no replica count. Either the Job must be written by the
+    change, or the budget, whose key is then in `in_manifests`.
 
     Upstream: pkg/controller/disruption/disruption.go getExpectedScale (v1.35.4).
     """
     budgets = change.world.snapshot.all(PodDisruptionBudget)
     index = BudgetIndex(budgets)
-    items = {w.name: w.new for w in change.writes if w.new and w.old is None}  # such as hooks
+    # Some created objects, such as hooks, are not targets.
+    items = {write.name: write.new for write in change.writes if write.new and write.old is None}
     items |= {target.shown: target.item for target in change.targets}
     new_jobs = {
         name: item
@@ -151,25 +173,27 @@ def _budgets_over_jobs(change: ChangeResult, in_manifests: Collection[str]) -> I
         if isinstance(item, Workload) and item.runs_to_completion
     }
     stored = change.world.snapshot.all(Job).values() if in_manifests else ()
-    jobs = {
-        ObjectName(*(owner_of(job.metadata) or Owner.of(job))): job for job in stored
-    } | new_jobs
-    selected: dict[str, list[ObjectName]] = {}
-    for name, job in jobs.items():
+    # A stored Job is named by its owner, such as a CronJob, if it has one.
+    stored_jobs = {ObjectName(*(owner_of(job.metadata) or Owner.of(job))): job for job in stored}
+    jobs_by_budget: dict[str, list[ObjectName]] = {}
+    for name, job in (stored_jobs | new_jobs).items():
         for key in index.of(template_pod(job)):
             if name in new_jobs or key in in_manifests:
-                selected.setdefault(key, []).append(name)
-    for key, names in sorted(selected.items()):
+                jobs_by_budget.setdefault(key, []).append(name)
+    for key, names in sorted(jobs_by_budget.items()):
         spec = budgets[key].spec
         budget = ObjectName.of(budgets[key])
         if spec.max_unavailable is not None or isinstance(spec.min_available, str):
             is_in_manifests = key in in_manifests
-            why = "allows no eviction while one of those pods exists, finished or not"
+            why = (
+                f"with {format_budget_limit(spec)}, it allows no eviction "
+                "while one of those pods exists, finished or not"
+            )
             yield RiskOrigin(
                 budget if is_in_manifests else names[0],
                 f"{budget} would block drains",
                 f"it also selects the pods of {join_few_names(sorted(map(str, names)))}",
-                (Row(Label.WHY, f"with {format_budget_limit(spec)}, it {why}"),),
+                (Row(Label.WHY, why),),
                 facts=BudgetOverJobs(budgets[key]),
                 suspects=at("spec.selector") if is_in_manifests else (),
                 about=f"jobs {budget.name}",
@@ -177,22 +201,22 @@ def _budgets_over_jobs(change: ChangeResult, in_manifests: Collection[str]) -> I
 
 
 def _blocked_nodes(budget: _Budget, drains: _Drains) -> Iterator[RiskOrigin]:
-    """Report the nodes that cannot be drained because this budget blocks an eviction."""
+    """Yield at most one report, on all nodes whose drain this budget blocks."""
     if any(target.change == CHANGED for target in budget.targets):
-        return  # where its pods are is known only after the rollout
+        return  # the nodes of the pods are known only after the rollout
     pods_by_node = drains.pods_over_allowance(budget.item, budget.pods)
     blocked = drains.blocked(budget.item, budget.pods)
     if not blocked:
         return
-    worst = max(blocked, key=lambda node: (len(blocked[node]), node))
+    worst_node = max(blocked, key=lambda node: (len(blocked[node]), node))
     lines = [
-        f"{node}: {part_of(len(stay), pods_by_node[node], 'pod')} "
-        f"{inflect(len(stay), 'stays', 'stay')}"
-        for node, stay in sorted(blocked.items())
+        f"{node}: {part_of(len(staying_pods), pods_by_node[node], 'pod')} "
+        f"{inflect(len(staying_pods), 'stays', 'stay')}"
+        for node, staying_pods in sorted(blocked.items())
     ]
-    summary = drains.summaries[worst]
-    reasons = blocked[worst][0].message, *drains.run(worst).held_by
-    nodes = join_few_names([worst, *sorted(blocked.keys() - {worst})])
+    summary = drains.summaries[worst_node]
+    reasons = blocked[worst_node][0].message, *drains.run(worst_node).held_by
+    nodes = join_few_names([worst_node, *sorted(blocked.keys() - {worst_node})])
     yield RiskOrigin(
         budget.subject,
         f"{budget.subject} would block the drain of {nodes}",
@@ -202,52 +226,49 @@ def _blocked_nodes(budget: _Budget, drains: _Drains) -> Iterator[RiskOrigin]:
             *(Row(Label.WHY, reason, is_detail=True) for reason in reasons),
             *(Row(Label.NODES, line, is_detail=True) for line in lines),
         ),
-        facts=UndrainableNode(worst, _OPTIONS.flags),
+        facts=UndrainableNode(worst_node, _DRAIN_OPTIONS.flags),
         suspects=budget.suspects,
         about=f"nodes {budget.item.name}",
         amount=len(blocked),
     )
 
 
-def _budgets(change: ChangeResult, in_manifests: Collection[str]) -> dict[str, _Budget]:
-    """Return the disruption budgets to check.
+def _budgets_to_check(change: ChangeResult, in_manifests: Collection[str]) -> dict[str, _Budget]:
+    """Return the disruption budgets to check, by "namespace/name".
 
-    These are the budgets in the manifests, and those that cover a workload which the manifests
-    change, or which the options suspect.
+    These are the budgets whose keys are `in_manifests`, and those that cover a workload which the
+    change alters, or which the options name as `suspected`.
     """
     index = BudgetIndex(change.world.snapshot.all(PodDisruptionBudget))
     targets = {target.owner: target for target in change.targets}
-    items = [_at_minimum(target, change.world.snapshot) for target in change.targets]
+    items = [_at_autoscaler_minimum(target, change.world.snapshot) for target in change.targets]
+    # Workloads with an owner, such as ReplicaSets, are left out so that no pod counts twice.
     items += [
         item
         for owner, item in change.world.store.workloads.items()
         if owner not in targets and owner_of(item.metadata) is None
     ]
-    covered: dict[str, list[Object]] = {}
+    workloads_by_budget: dict[str, list[Object]] = {}
     for item in items:
         if isinstance(item, Pod | Scalable) and replicas_of(item):
             for key in index.of(template_pod(item)):
-                covered.setdefault(key, []).append(item)
+                workloads_by_budget.setdefault(key, []).append(item)
     budgets = {}
-    for key, workloads in covered.items():
-        of_manifests = [targets[o] for item in workloads if (o := Owner.of(item)) in targets]
-        changed = [
-            target
-            for target in of_manifests
-            if target.change != SAME
-            or _is_smaller(target)
-            or target.shown in change.options.suspected
-        ]
-        item = change.world.snapshot.all(PodDisruptionBudget)[key]
-        name = ObjectName.of(item)
-        if key in in_manifests or changed:
-            subject = name if key in in_manifests else of_manifests[0].shown
-            budgets[key] = _Budget(item, subject, tuple(of_manifests), tuple(workloads))
+    for key, workloads in workloads_by_budget.items():
+        covered_targets = [targets[owner] for owner in map(Owner.of, workloads) if owner in targets]
+        covers_change = any(
+            target.change != SAME or _is_smaller(target) or target.shown in change.options.suspected
+            for target in covered_targets
+        )
+        if key in in_manifests or covers_change:
+            budget = change.world.snapshot.all(PodDisruptionBudget)[key]
+            subject = ObjectName.of(budget) if key in in_manifests else covered_targets[0].shown
+            budgets[key] = _Budget(budget, subject, tuple(covered_targets), tuple(workloads))
     return budgets
 
 
-def _at_minimum(target: Target, cluster: Snapshot) -> Object:
-    """Return a scaled-down workload with the replicas to which its autoscaler brings it back."""
+def _at_autoscaler_minimum(target: Target, cluster: Snapshot) -> Object:
+    """Return a target's workload, raised to its autoscaler's minimum if it has fewer replicas."""
     item = target.item
     if target.scaling or not (isinstance(item, Scalable) and item.replicas):
         return item
@@ -260,7 +281,10 @@ def _is_smaller(target: Target) -> bool:
 
 
 class _Drains:
-    """Simulates and caches the drains of single nodes in one state of the cluster."""
+    """Simulates and caches the drains of single nodes in one state of the cluster.
+
+    `cluster` returns that state. It is a function, so that the snapshot is built only if needed.
+    """
 
     def __init__(self, plane: ControlPlane, cluster: Callable[[], Snapshot]) -> None:
         self._plane = plane
@@ -270,16 +294,22 @@ class _Drains:
         """For each node whose drain is sure to get stuck, the explanation of `simulate-drain`."""
 
     def count_pods(self, key: str) -> int:
+        """Return the number of active pods that the budget "namespace/name" covers."""
         state = self._plane.initial_state(self._cluster())
         return sum(live.active for live in state.covered_pods(key))
 
     def pods_over_allowance(self, budget: PodDisruptionBudget, wanted: int) -> Counter[str]:
-        """Count a budget's pods on each node that has more than it lets go at once."""
+        """Count a budget's pods on each node that has more of them than may be evicted at once.
+
+        `wanted` is the total number of replicas that the budget covers.
+        """
         state = self._plane.initial_state(self._cluster())
         pods = [live for live in state.covered_pods(key_of(budget)) if live.node and live.active]
         allowed = budget_health(budget.spec, sum(live.ready for live in pods), wanted).allowed
-        if any(is_one_per_node(p.pod) or len(state.budgets.of(p.pod)) > 1 for p in pods):
-            allowed = 0  # the API server refuses every eviction, whatever the numbers say
+        if any(is_one_per_node(live.pod) or len(state.budgets.of(live.pod)) > 1 for live in pods):
+            # With a pod of a DaemonSet or one under two budgets, the API server may refuse an
+            # eviction whatever the numbers say.
+            allowed = 0
         nodes = state.cluster.nodes  # a pod can outlive its node
         pods_by_node = Counter(live.node for live in pods if live.node in nodes)
         return Counter({node: count for node, count in pods_by_node.items() if count > allowed})
@@ -290,14 +320,17 @@ class _Drains:
         blocked = {}
         fullest_first = sorted(pods_by_node, key=lambda node: (-pods_by_node[node], node))
         for node in fullest_first[:MAX_DRAINED_NODES]:
-            stay = [pod for pod in self.run(node).blocked if key_of(budget) in pod.budgets]
-            if stay and node in self.summaries:
-                blocked[node] = stay
+            staying_pods = [pod for pod in self.run(node).blocked if key_of(budget) in pod.budgets]
+            if staying_pods and node in self.summaries:
+                blocked[node] = staying_pods
         return blocked
 
     def run(self, node: str) -> DrainRun:
+        """Return the simulated drain of a node. If it is sure to get stuck, add to `summaries`."""
         if node not in self._runs:
-            simulated = Maintenance(self._plane, self._cluster(), (node,), _OPTIONS).simulate()
+            simulated = Maintenance(
+                self._plane, self._cluster(), (node,), _DRAIN_OPTIONS
+            ).simulate()
             run = self._runs[node] = describe(simulated)
             if run.outcome is DrainOutcome.STUCK and not may_be_lifted(simulated):
                 self.summaries[node] = blocked_summary(simulated, certain=True)

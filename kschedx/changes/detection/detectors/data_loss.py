@@ -1,4 +1,10 @@
-"""The claims and volumes that a change deletes, and what becomes of their data."""
+"""Finds the volume claims and volumes that a change deletes, and what becomes of their data.
+
+A claim may be deleted because the manifests no longer have it, because a force option recreates it,
+or by a StatefulSet's retention policy. Whether its data goes too depends on the volume's reclaim
+policy. Data on a local disk is also lost if a drained node is replaced. A `RiskOrigin` names the
+object that causes a loss, and says how.
+"""
 
 from collections.abc import Iterator, Sequence
 from typing import TypeVar
@@ -35,35 +41,49 @@ T = TypeVar("T", bound=Object)
 
 
 def detect(change: ChangeResult) -> Iterator[Risk]:
-    """Yield the claims and volumes with data that are gone, or go once they are unused."""
-    for row in lost_claim_rows(change.drain.end_state) if change.drain else ():
-        yield Risk(RiskCode.DATA_LOSS, None, row.text, part=DRAIN)
+    """Yield risks for the claims and volumes with data that are deleted, or will be once unused."""
+    if change.drain:
+        for row in lost_claim_rows(change.drain.end_state):
+            yield Risk(RiskCode.DATA_LOSS, None, row.text, part=DRAIN)
     world = change.world
     before = change.options.before or world.initial.snapshot
+
     recreated = recreated_claims(change.options.writes, before)
-    for claim in (each for each in recreated if _has_data(each, before)):
-        yield Risk.of(RiskCode.DATA_LOSS, RiskTopic.RECREATED_CLAIM, _of_forced(claim, before))
-    deleted = _deleted(PersistentVolumeClaim, before, world.snapshot)
-    if claims := [each for each in deleted if _has_data(each, before) and each not in recreated]:
+    for claim in recreated:
+        if _has_data(claim, before):
+            origin = _describe_recreated_claim(claim, before)
+            yield Risk.of(RiskCode.DATA_LOSS, RiskTopic.RECREATED_CLAIM, origin)
+
+    deleted = _deleted_objects(PersistentVolumeClaim, before, world.snapshot)
+    claims = [claim for claim in deleted if _has_data(claim, before) and claim not in recreated]
+    if claims:
         names = noun_and_names("claim", [key_of(claim) for claim in claims])
         risk = Risk(
-            RiskCode.DATA_LOSS, None, f"the {names} would be deleted", _fate(claims, before)
+            RiskCode.DATA_LOSS, None, f"the {names} would be deleted", _data_fate(claims, before)
         )
         risk = replace(risk, others=tuple(map(ObjectName.of, claims)))
-        for origin in _origins(claims, before, change):
+        # The same risk is yielded once for each object that causes a part of it.
+        for origin in _causes_of_deletion(claims, before, change):
             yield risk.caused_by(RiskTopic.DELETED_CLAIM, origin)
-    volumes = _deleted(PersistentVolume, before, world.snapshot)
-    if used := [each for each in volumes if each.spec.claim_ref]:
-        clause = f"the {noun_and_names('volume', [each.name for each in used])} would be deleted"
-        yield Risk(RiskCode.DATA_LOSS, None, clause, others=tuple(map(ObjectName.of, used)))
+
+    volumes = _deleted_objects(PersistentVolume, before, world.snapshot)
+    if bound := [volume for volume in volumes if volume.spec.claim_ref]:
+        names = noun_and_names("volume", [volume.name for volume in bound])
+        clause = f"the {names} would be deleted"
+        yield Risk(RiskCode.DATA_LOSS, None, clause, others=tuple(map(ObjectName.of, bound)))
 
 
 def _has_data(claim: PersistentVolumeClaim, cluster: Snapshot) -> bool:
+    """Return whether a claim is bound to a volume, and is not the ephemeral volume of a pod.
+
+    Without a real cluster, as in `check --no-cluster`, every claim is taken to be bound.
+    """
     is_ephemeral = any(owner.kind == BARE_POD for owner in claim.metadata.owner_references)
     return bool(claim.spec.volume_name or cluster.assumed_nodes) and not is_ephemeral
 
 
-def _deleted(kind: type[T], before: Snapshot, after: Snapshot) -> Iterator[T]:
+def _deleted_objects(kind: type[T], before: Snapshot, after: Snapshot) -> Iterator[T]:
+    """Yield the objects that are gone, newly terminating or replaced in `after`."""
     for key in sorted(before.changed_keys(kind, after)):
         old = before.get(kind, key)
         new = after.get(kind, key)
@@ -73,49 +93,60 @@ def _deleted(kind: type[T], before: Snapshot, after: Snapshot) -> Iterator[T]:
             yield old
 
 
-def _origins(
+def _causes_of_deletion(
     claims: Sequence[PersistentVolumeClaim], before: Snapshot, change: ChangeResult
 ) -> Iterator[RiskOrigin]:
-    """Yield the StatefulSets whose policies delete claims, and then the other claims."""
-    left = {key_of(claim): claim for claim in claims}
-    for item in (each for kind in ROLLED_OUT for each in before.all(kind).values()):
-        now = change.world.store.workloads.get(Owner.of(item))
-        is_smaller = now is not None and now.replicas < item.replicas
-        is_deleted = now is None or now.metadata.uid != item.metadata.uid
+    """Yield the StatefulSets that cause deletions of `claims`, and then the remaining claims."""
+    unexplained = {key_of(claim): claim for claim in claims}
+    workloads = (workload for kind in ROLLED_OUT for workload in before.all(kind).values())
+    for old in workloads:
+        new = change.world.store.workloads.get(Owner.of(old))
+        is_smaller = new is not None and new.replicas < old.replicas
+        is_deleted = new is None or new.metadata.uid != old.metadata.uid
         endangered = list[PersistentVolumeClaim]()
-        if is_smaller or deletes_claims_with_set(item):
-            endangered += claims_by_ordinal(item, before)
+        if is_smaller or deletes_claims_with_set(old):
+            endangered += claims_by_ordinal(old, before)
         if is_deleted:
-            endangered += owned_claims_without_pod(item, before)
-        own = (left.pop(key_of(claim), None) for claim in endangered)
-        if lost := list(filter(None, own)):
-            yield _of_set(item, lost, "whenScaled" if is_smaller else "whenDeleted", before)
-    for claim in left.values():
+            endangered += owned_claims_without_pod(old, before)
+        lost = [unexplained.pop(key) for key in map(key_of, endangered) if key in unexplained]
+        if lost:
+            policy = "whenScaled" if is_smaller else "whenDeleted"
+            yield _describe_claims_of_stateful_set(old, lost, policy, before)
+    for claim in unexplained.values():
         name = ObjectName.of(claim)
         yield RiskOrigin(
             name,
             f"{name} would be deleted",
-            f"the manifests no longer have it, and {_fate([claim], before)}",
+            f"the manifests no longer have it, and {_data_fate([claim], before)}",
             facts=PrunedClaim(change.options.pruned_by.get(name, UNKNOWN)),
         )
 
 
-def _of_forced(claim: PersistentVolumeClaim, before: Snapshot) -> RiskOrigin:
+def _describe_recreated_claim(claim: PersistentVolumeClaim, before: Snapshot) -> RiskOrigin:
     name = ObjectName.of(claim)
-    live = filter(ObjectOptions(before, claim).is_live, FORCE_OPTIONS)
+    # The force options that are set on the claim in the cluster.
+    options = filter(ObjectOptions(before, claim).is_live, FORCE_OPTIONS)
     return RiskOrigin(
         name,
         f"{name} would be deleted and created anew",
-        f"a force option makes the deploy tool recreate it, and {_fate([claim], before)}",
-        facts=ForcedClaim([each.word if each.syntax.is_list else each.key for each in live]),
+        f"a force option makes the deploy tool recreate it, and {_data_fate([claim], before)}",
+        facts=ForcedClaim(
+            [option.word if option.syntax.is_list else option.key for option in options]
+        ),
     )
 
 
-def _of_set(
+def _describe_claims_of_stateful_set(
     item: Workload, claims: Sequence[PersistentVolumeClaim], policy: str, before: Snapshot
 ) -> RiskOrigin:
+    """Describe how a StatefulSet loses `claims`.
+
+    `policy` is the field of its persistentVolumeClaimRetentionPolicy that applies: "whenScaled" or
+    "whenDeleted".
+    """
     name = ObjectName.of(item)
     names = join_names([claim.name for claim in claims])
+    # A claim whose pod is gone keeps the StatefulSet as its owner, even under a new policy.
     owned = owned_claims_without_pod(item, before) if policy == "whenDeleted" else []
     without_pod = [ObjectName.of(claim) for claim in claims if claim in owned]
     follows_policy = len(without_pod) < len(claims)
@@ -125,15 +156,15 @@ def _of_set(
     return RiskOrigin(
         name,
         f"{name} would lose its {inflect(len(claims), 'claim', 'claims')} {names}",
-        f"{reason}, and {_fate(claims, before)}",
+        f"{reason}, and {_data_fate(claims, before)}",
         facts=ClaimsNotRetained(policy if follows_policy else "", without_pod),
         suspects=suspects.at("spec.replicas"),
         amount=len(claims),
     )
 
 
-def _fate(claims: Sequence[PersistentVolumeClaim], cluster: Snapshot) -> str:
-    """Return a clause that says what becomes of the data."""
+def _data_fate(claims: Sequence[PersistentVolumeClaim], cluster: Snapshot) -> str:
+    """Return a clause that says what becomes of the data of deleted claims."""
     volumes = [cluster.get(PersistentVolume, claim.spec.volume_name) for claim in claims]
     policies = {volume and volume.spec.persistent_volume_reclaim_policy for volume in volumes}
     if "Delete" in policies and not cluster.assumed_nodes:
