@@ -3,11 +3,14 @@
 from collections.abc import Iterator
 from typing import Final
 
+from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.edit import Edit
 from kschedx.advice.edits.nodes import Uncordon
 from kschedx.advice.remedies.remedy import Remedy
+from kschedx.advice.trials.incident import Incident, Proposal
 from kschedx.diagnosis.explain.rejections.closest_nodes import PodAndRejectingNode
 from kschedx.model.api.node import UNSCHEDULABLE
+from kschedx.model.cluster.ownership import pods_of
 from kschedx.replay.engine.causes.placement import NodeCordoned, UntoleratedTaint
 
 
@@ -21,4 +24,34 @@ def _for_taint(cause: UntoleratedTaint, on: PodAndRejectingNode) -> Iterator[Edi
         yield Uncordon(on.node.name)
 
 
-REMEDY: Final = Remedy(against_rejection={NodeCordoned: _for_cordon, UntoleratedTaint: _for_taint})
+def _with_nodes_of_old_pods(incident: Incident) -> Iterator[Proposal]:
+    """Replace an uncordon after which the rollout would stop at the next cordoned node.
+
+    A rollout replaces the running pods too, and a volume may tie each of them to its node.
+    """
+    if incident.workload is None:
+        return
+    cluster = incident.cluster
+    used_nodes = {pod.spec.node_name for pod in pods_of(cluster.snapshot, incident.workload)}
+    uncordons = [
+        Uncordon(name)
+        for name in sorted(used_nodes)
+        if name in cluster.nodes and cluster.nodes[name].node.spec.unschedulable
+    ]
+    for fix in list(incident.fixes):
+        if fix.complete or set(fix.codes) != {Uncordon.code}:
+            continue
+        further = [edit for edit in uncordons if edit not in fix.edits]
+        if not further:
+            continue
+        wider_fix = incident.tested(Candidate((*fix.edits, *further)))
+        if wider_fix.complete:
+            incident.withdraw(fix)
+            yield wider_fix
+            return
+
+
+REMEDY: Final = Remedy(
+    revise=_with_nodes_of_old_pods,
+    against_rejection={NodeCordoned: _for_cordon, UntoleratedTaint: _for_taint},
+)

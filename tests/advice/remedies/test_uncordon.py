@@ -4,7 +4,8 @@ import re
 
 from tests.advice.cards import in_why_and_try, of_new_workload, why
 from tests.advice.objects import cordoned_node
-from tests.replay.simulate.clusters import deployment, node
+from tests.replay.simulate.clusters import deployment, node, stateful_set
+from tests.replay.simulate.drains import with_volumes
 
 
 @in_why_and_try
@@ -38,3 +39,15 @@ def test_cordon_is_lifted_together_with_another_cause():
     card = why([cordoned_node("n1"), *web])
 
     assert card.fix("uncordon+label-node").is_complete
+
+
+def test_rollout_gets_the_nodes_of_its_old_pods_uncordoned_too():
+    db = stateful_set("db", "1", "a", "b", "")
+    db[0]["status"]["updateRevision"] = "db-new"
+    db[-1]["metadata"]["labels"]["controller-revision-hash"] = "db-new"
+    pinned = with_volumes(db, "kubernetes.io/hostname", "a", "b", "c")
+
+    card = why([*map(cordoned_node, "abcd"), *pinned], "sts/db")
+
+    assert card.shown[0].is_complete
+    assert sorted(re.findall(r"kubectl uncordon (\w+)", card.shown[0].text)) == ["a", "b", "c"]
