@@ -1,6 +1,8 @@
-"""Simulation of a drain or a node upgrade, and the report of its result.
+"""The answer to "will these nodes drain?", for a `kubectl drain` or an upgrade of nodes.
 
-Events can happen in different orders, so several orders are simulated.
+`simulate_drain` runs the evictions on a snapshot of the cluster, and reports whether the drain
+completes, what blocks it and how to fix that. Events can happen in different orders, so several
+orders are simulated, and the report describes the worst one.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -27,9 +29,9 @@ from kschedx.changes.scenarios.drain.kubectl import NEEDED_OPTION, DrainOptions
 from kschedx.changes.scenarios.drain.maintenance import (
     NODE_DOWNTIME_SECONDS,
     Maintenance,
-    NodeReplacement,
     SimulatedMaintenance,
 )
+from kschedx.changes.scenarios.drain.node_replacement import NodeReplacement
 from kschedx.changes.scenarios.drain.webhooks import eviction_webhooks
 from kschedx.model.api.node import Node
 from kschedx.model.api.selectors import EXISTS, Selector
@@ -51,8 +53,9 @@ class DrainPlan(Record):
     """The strategy for replacing the nodes; None if they are only drained."""
     timing: Timing = field(default_factory=Timing)
     fixes: bool = True
+    """Whether to search for fixes."""
     on_settled: OnSettled[DrainReport] = ignore_unfinished
-    """The function that gets the report before the search for fixes."""
+    """A callback that gets the report before the search for fixes, to show it early."""
 
 
 @with_work_limit
@@ -90,19 +93,22 @@ def simulate_drain(
 
 
 def drain_report(result: ChangeResult, setup: Setup, plan: DrainPlan) -> DrainReport:
-    """Return the report on the drain of an assessed change."""
+    """Return the report, still without fixes, for a simulated change that includes a drain."""
     analysis = result.drain
     summary = result.drain_summary
     assert analysis is not None
     simulated = analysis.worst
     worst = analysis.run
     blockers = analysis.blockers
-    seen = analysis.seen
+    best_run = analysis.seen.best
     maintenance = simulated.maintenance
     nodes = maintenance.nodes
     outcome = analysis.outcome
 
-    decisive = [name for name in nodes if name == simulated.stopped_at] or nodes
+    # The real drain counts as begun if the node at which the simulation stops is cordoned already.
+    # If the simulation stops at none, all nodes must be cordoned.
+    decisive_nodes = [name for name in nodes if name == simulated.stopped_at] or nodes
+    uncordoned_nodes = not_cordoned(decisive_nodes, maintenance.cluster)
     return DrainReport(
         assessment=result.assessment,
         prediction=analysis.prediction,
@@ -110,7 +116,7 @@ def drain_report(result: ChangeResult, setup: Setup, plan: DrainPlan) -> DrainRe
         symptom=summary.symptom,
         effects=result.effects,
         place=summary.place,
-        has_begun=not not_cordoned(decisive, maintenance.cluster),
+        has_begun=not uncordoned_nodes,
         rows=answer_rows(result, *setup.doubt_rows(maintenance.snapshot)),
         outlook=answer_outlook(result),
         scheduler=setup.scheduler.name,
@@ -120,7 +126,7 @@ def drain_report(result: ChangeResult, setup: Setup, plan: DrainPlan) -> DrainRe
         upgrade=_describe_replacement(plan.replacement) if plan.replacement is not None else "",
         outcome=outcome,
         worst=worst,
-        best=None if seen.best is None else describe(seen.best),
+        best=None if best_run is None else describe(best_run),
         search=result.search,
         assumptions=tuple(_assumptions(plan, simulated)),
         blocking_budgets=tuple(sorted(blockers.pods if blockers else ())),
@@ -128,25 +134,27 @@ def drain_report(result: ChangeResult, setup: Setup, plan: DrainPlan) -> DrainRe
     )
 
 
-def drain_with_fixes(report: DrainReport, result: ChangeResult, found: ChangeFixes) -> DrainReport:
-    """Return the report with the fixes, and with where to look if a stuck drain has none."""
+def drain_with_fixes(report: DrainReport, result: ChangeResult, fixes: ChangeFixes) -> DrainReport:
+    """Return the report with the fixes. If a stuck drain has none, say where to look instead."""
     blockers = result.drain.blockers if result.drain else None
     if blockers is None:
-        return replace(report, fixes=found.items, rejected_fixes=found.rejected)
-    stuck = blockers.stuck
-    options_suffice = any(len(fix.edits) == 1 for fix in found.avoid)
-    needed = sorted(
-        {NEEDED_OPTION[each.why] for each in stuck.blocked if each.why in NEEDED_OPTION}
+        return replace(report, fixes=fixes.items, rejected_fixes=fixes.rejected)
+    # kubectl refuses some pods unless it gets a flag such as --force. Suggest a simulation with
+    # the missing flags, unless there is a fix, or a single edit among the harmful ones (`avoid`).
+    blocked_pods = blockers.stuck.blocked
+    flags_suffice = any(len(fix.edits) == 1 for fix in fixes.avoid)
+    missing_flags = sorted(
+        {NEEDED_OPTION[blocked.why] for blocked in blocked_pods if blocked.why in NEEDED_OPTION}
     )
-    if needed and not (found.items or options_suffice):
-        hint = f"To see what happens then, add {' '.join(needed)} to this command."
-        return replace(report, outlook=f"{report.outlook} {hint}", avoid=found.avoid)
-    check = found.or_check(last_check(blockers.with_options)).check
+    if missing_flags and not (fixes.items or flags_suffice):
+        hint = f"To see what happens then, add {' '.join(missing_flags)} to this command."
+        return replace(report, outlook=f"{report.outlook} {hint}", avoid=fixes.avoid)
+    check = fixes.or_check(last_check(blockers.with_options)).check
     return replace(
         report,
-        fixes=found.items,
-        rejected_fixes=found.rejected,
-        avoid=found.avoid,
+        fixes=fixes.items,
+        rejected_fixes=fixes.rejected,
+        avoid=fixes.avoid,
         searched=True,
         check=check,
     )
@@ -155,15 +163,18 @@ def drain_with_fixes(report: DrainReport, result: ChangeResult, found: ChangeFix
 def selected_nodes(snapshot: Snapshot, selector: Selector) -> tuple[str, ...]:
     """Return the sorted names of the matching nodes. Raises KschedxError if there are none.
 
-    Plain words that match no labels may name pools or nodes, or be "all".
+    A selector such as "gpu,spot" asks for nodes with these label keys. If it matches no node, its
+    words are tried as names of node pools or nodes, or as "all".
     """
     nodes = snapshot.all(Node)
     chosen = [name for name, node in nodes.items() if selector.matches(node.labels)]
     if not chosen and (words := _plain_words(selector)):
-        named: dict[str, Iterable[str]] = {"all": nodes, **{name: [name] for name in nodes}}
-        named |= {pool.name: pool.nodes for pool in pools_of(ClusterView.of(snapshot)).items}
-        if named.keys() >= set(words):
-            chosen = [name for word in words for name in named[word]]
+        nodes_by_word: dict[str, Iterable[str]] = {"all": nodes, **{name: [name] for name in nodes}}
+        nodes_by_word |= {
+            pool.name: pool.nodes for pool in pools_of(ClusterView.of(snapshot)).items
+        }
+        if nodes_by_word.keys() >= set(words):
+            chosen = [name for word in words for name in nodes_by_word[word]]
     if not chosen:
         raise KschedxError(
             "no-such-node",
@@ -174,7 +185,7 @@ def selected_nodes(snapshot: Snapshot, selector: Selector) -> tuple[str, ...]:
 
 
 def _plain_words(selector: Selector) -> list[str]:
-    """Return the keys of a selector that only asks that labels exist; else none."""
+    """Return the keys of a selector such as "a,b"; empty if it tests more than their existence."""
     rules = selector.requirements or ()
     is_plain = not selector.exact and all(rule.operator == EXISTS for rule in rules)
     return [rule.key for rule in rules] if is_plain else []
@@ -182,14 +193,15 @@ def _plain_words(selector: Selector) -> list[str]:
 
 def _describe_replacement(replacement: NodeReplacement) -> str:
     """Describe a node replacement strategy, such as "1 new node first, 1 at a time"."""
-    words = [f"{format_count(replacement.surge, 'new node')} first"] if replacement.surge else []
-    words.append(f"{replacement.at_once} at a time")
+    phrases = [f"{format_count(replacement.surge, 'new node')} first"] if replacement.surge else []
+    phrases.append(f"{replacement.at_once} at a time")
     if replacement.cordon_first:
-        words.append("all old nodes cordoned at once")
-    return ", ".join(words)
+        phrases.append("all old nodes cordoned at once")
+    return ", ".join(phrases)
 
 
 def _assumptions(plan: DrainPlan, simulated: SimulatedMaintenance) -> Iterator[str]:
+    """Yield a sentence for each thing that the simulation assumes and cannot know."""
     yield describe_timing(simulated.maintenance.timing)
     if plan.replacement is not None:
         yield (
@@ -199,10 +211,12 @@ def _assumptions(plan: DrainPlan, simulated: SimulatedMaintenance) -> Iterator[s
         if plan.replacement.surge and not plan.replacement.any_zone:
             yield "each new node comes in the zone of the node that it replaces"
         if plan.options.timeout_seconds:
-            then = "it is removed by force" if plan.replacement.by_force else "the upgrade ends"
+            consequence = (
+                "it is removed by force" if plan.replacement.by_force else "the upgrade ends"
+            )
             yield (
                 "if a node is not empty after "
-                f"{format_duration(plan.options.timeout_seconds)}, {then}"
+                f"{format_duration(plan.options.timeout_seconds)}, {consequence}"
             )
     if simulated.operators.names:
         yield (
@@ -217,10 +231,10 @@ def _assumptions(plan: DrainPlan, simulated: SimulatedMaintenance) -> Iterator[s
         yield "new pods get what admission has added to the newest pod of their workload"
     if not simulated.world.snapshot.read(ValidatingWebhookConfiguration):
         yield "no eviction is refused by a webhook, since none was read"
-    elif general := eviction_webhooks(simulated.world, general=True):
-        yield f"no eviction is refused by {join_names(list(general))}"
+    elif policy_engines := eviction_webhooks(simulated.world, general=True):
+        yield f"no eviction is refused by {join_names(list(policy_engines))}"
     if simulated.world.autoscaling is None:
         yield "nothing else creates pods, and no autoscaler adds nodes"
     else:
-        ready = format_duration(simulated.world.autoscaling.node_start_seconds)
-        yield f"nothing else creates pods; the autoscaler's new nodes are ready after {ready}"
+        start_time = format_duration(simulated.world.autoscaling.node_start_seconds)
+        yield f"nothing else creates pods; the autoscaler's new nodes are ready after {start_time}"

@@ -1,4 +1,7 @@
-"""Strategies for node upgrades: a manual one, and those of GKE, EKS and AKS.
+"""Turns the options of a node upgrade into a plan: by hand, or as GKE, EKS or AKS would do it.
+
+An upgrade drains and replaces the nodes a few at a time. The plan says how many extra ("surge")
+nodes are added first, how many nodes are drained at once, and what happens if a drain times out.
 
 The providers document their strategies here:
 GKE: https://cloud.google.com/kubernetes-engine/docs/reference/rest/v1/UpgradeSettings
@@ -12,7 +15,7 @@ from kschedx.answers.drain import DrainPlan
 from kschedx.base.errors import UsageError
 from kschedx.base.record import Record, replace
 from kschedx.changes.scenarios.drain.kubectl import DrainOptions
-from kschedx.changes.scenarios.drain.maintenance import NodeReplacement, NodeReturn
+from kschedx.changes.scenarios.drain.node_replacement import NodeReplacement, NodeReturn
 from kschedx.model.api.node import Node
 from kschedx.model.cluster.placement import ZONE
 from kschedx.model.ecosystem.node_groups import SERVICES
@@ -50,13 +53,17 @@ def upgrade_plan(
     service = SERVICES.get(settings.like)
     zones = {snapshot.all(Node)[name].labels.get(ZONE, "") for name in nodes}
     if service is None:
-        new = _node_count(surge or 0, nodes)
-        unavailable = max_unavailable if max_unavailable is not None else int(not new)
-        comes_back = NodeReturn.NEW_NAME if new else NodeReturn.UNCORDONED
-        # By hand somebody waits as long as it takes, and a pod without a controller is refused.
+        surge_count = _node_count(surge or 0, nodes)
+        # By default, one node at a time is drained: for a surge node, or else without one.
+        default_unavailable = 0 if surge_count else 1
+        unavailable = max_unavailable if max_unavailable is not None else default_unavailable
+        comes_back = NodeReturn.NEW_NAME if surge_count else NodeReturn.UNCORDONED
+        # A manual drain has no timeout and no --force, so it refuses a pod without a controller.
         options = DrainOptions(ignore_daemonsets=True, delete_emptydir_data=True)
     else:
-        new = _node_count(surge if surge is not None else service.surge or len(zones), nodes)
+        # A service without a surge setting, which is EKS, adds one node per zone.
+        default_surge = service.surge or len(zones)
+        surge_count = _node_count(surge if surge is not None else default_surge, nodes)
         unavailable = max_unavailable if max_unavailable is not None else service.max_unavailable
         comes_back = NodeReturn.SAME_NAME if service.keeps_names else NodeReturn.NEW_NAME
         options = DrainOptions(  # a managed service refuses no pod
@@ -66,26 +73,29 @@ def upgrade_plan(
             timeout_seconds=service.timeout_seconds,
             until_empty=service.until_empty,
         )
-    # EKS adds nodes for room only; elsewhere each new node lets one more old node go.
-    at_once = unavailable if service is not None and service.cordon_first else new + unavailable
+    # Usually, each surge node allows one more node to be drained at once. EKS, which cordons all
+    # old nodes first, adds its surge nodes only to make room.
+    cordon_first = service is not None and service.cordon_first
+    at_once = unavailable if cordon_first else surge_count + unavailable
     if at_once <= 0:
         raise UsageError(
             "no-node-may-go",
             "with --surge 0 and --max-unavailable 0 no node can be upgraded",
             hint="raise one of them",
         )
+    # AKS may put a surge node in any zone, unless there are enough of them for all zones.
     any_zone = service is not None and service.any_zone
-    balanced = new >= len(zones)
+    covers_all_zones = surge_count >= len(zones)
     replacement = NodeReplacement(
-        surge=min(new, len(nodes)),
+        surge=min(surge_count, len(nodes)),
         at_once=at_once,
-        cordon_first=service is not None and service.cordon_first,
+        cordon_first=cordon_first,
         comes_back=comes_back,
         by_force=service is not None and service.by_force,
         allocatable=settings.allocatable,
-        by_zone=service is not None and (service.surge is None or (any_zone and balanced)),
+        by_zone=service is not None and (service.surge is None or (any_zone and covers_all_zones)),
         any_order=service is not None and service.any_order,
-        any_zone=any_zone and not balanced,
+        any_zone=any_zone and not covers_all_zones,
     )
     return replace(plan, options=options, replacement=replacement)
 
@@ -95,4 +105,7 @@ def _node_count(amount: int | str, nodes: Sequence[str]) -> int:
 
     A percentage is taken of `nodes` and rounded up.
     """
-    return amount if isinstance(amount, int) else -(-int(amount[:-1]) * len(nodes) // 100)
+    if isinstance(amount, int):
+        return amount
+    percent = int(amount[:-1])
+    return -(-percent * len(nodes) // 100)  # a division of integers that rounds up

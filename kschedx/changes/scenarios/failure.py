@@ -1,4 +1,9 @@
-"""Failure: the simulation of nodes that become unreachable, and who survives that."""
+"""Simulates nodes that become unreachable, and works out which workloads survive that.
+
+This answers "what happens if this node or zone fails?". A workload survives if it ends with a Ready
+pod, and with as many as its PodDisruptionBudgets ask for. An `Effect` has the numbers of one
+workload's Ready pods: before the failure, at their lowest, and in the end.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +29,7 @@ from kschedx.replay.simulate.world import World
 
 
 class Failure(Scenario):
-    """Nodes that fail at the same moment."""
+    """The scenario in which some nodes fail at the same moment."""
 
     step: FailNodes
     timing: Timing = Timing()
@@ -40,6 +45,8 @@ class Failure(Scenario):
         )
         result = run(self.control_plane, self.snapshot, change, choices)
         world = result.world
+        # Real replacements may fare worse than simulated ones. Unrelated Pending pods, however,
+        # should not make the result unknown.
         doubt_new_pods(world, (event.workload for event in world.events if event.code == "ready"))
         set_aside_undecided(world)
         return SimulatedFailure(self, result)
@@ -57,82 +64,92 @@ class SimulatedFailure(Record, dict=True):
 
     @cached_property
     def effects(self) -> tuple[Effect, ...]:
-        """The effects on workloads. The pod of a DaemonSet on a failed node is not missed."""
-        failed = (event for event in self.world.events if event.code == "node-failed")
-        lost = Counter(owner_in(e) for e in failed if e.pod.ready and is_one_per_node(e.pod.pod))
-        return worst_first(
-            self._with_first_nodes_evicted(_without_own_nodes(each, lost[each.owner]))
-            for each in self.result.effects
+        """The effects on workloads. A DaemonSet's pod on a failed node does not count as a loss."""
+        lost_daemons: Counter[Owner] = Counter()
+        for event in self.world.events:
+            if event.code == "node-failed" and event.pod.ready and is_one_per_node(event.pod.pod):
+                lost_daemons[owner_in(event)] += 1
+        effects = (
+            _without_lost_daemons(effect, lost_daemons[effect.owner])
+            for effect in self.result.effects
         )
+        return worst_first(map(self._with_first_nodes_evicted, effects))
 
     def _with_first_nodes_evicted(self, effect: Effect) -> Effect:
-        """Widen the range, as the node controller taints one or two nodes before it stops."""
+        """Raise the best case of an effect by the pods that a real cluster may still replace.
+
+        If too many nodes are down, the node controller stops evicting pods, and the simulation then
+        evicts none of them. The real controller taints one or two nodes before it stops.
+        """
         world = self.world
-        if not (world.never_tainted and effect.is_short) or all(
-            map(world.is_dead, world.cluster.nodes)
-        ):
+        if not (world.never_tainted and effect.is_short):
             return effect
-        pods = [
+        if all(map(world.is_dead, world.cluster.nodes)):
+            return effect
+        # Nothing replaces a bare pod. A pod with an ordinal keeps its name, and so blocks its
+        # replacement, for as long as its node is down.
+        replaceable = [
             live
             for live in active_pods_of(effect.owner, world.store)
             if live.owner and live.ordinal is None
         ]
-        if not (
-            pods
-            and (
-                world.autoscaling
-                or find_fitting_node(*world.cluster.with_replacement(pods[0].pod), world.scheduler)
-            )
-        ):
+        if not replaceable:
             return effect
-        replaceable = Counter(live.node for live in pods)
-        most = sum(sorted(replaceable[name] for name in world.never_tainted)[-2:])
-        return replace(
-            effect, after=Range(effect.after.min, min(effect.after.max + most, effect.wanted))
+        may_get_node = world.autoscaling or find_fitting_node(
+            *world.cluster.with_replacement(replaceable[0].pod), world.scheduler
         )
+        if not may_get_node:
+            return effect
+        pods_by_node = Counter(live.node for live in replaceable)
+        on_two_fullest_nodes = sum(sorted(pods_by_node[name] for name in world.never_tainted)[-2:])
+        best_case = min(effect.after.max + on_two_fullest_nodes, effect.wanted)
+        return replace(effect, after=Range(effect.after.min, best_case))
 
     @property
     def down(self) -> list[Effect]:
         """The workloads that are known to end with no Ready pod."""
-        return [each for each in self.effects if each.ends_down and not each.not_checked]
+        return [effect for effect in self.effects if effect.ends_down and not effect.not_checked]
 
     @cached_property
     def below_budget(self) -> dict[Owner, str]:
         """The workloads that end with fewer pods than a budget wants, each with that budget."""
-        harmed = (each.owner for each in harmed_effects(self.effects))
+        harmed = (effect.owner for effect in harmed_effects(self.effects))
         return {owner: key for owner in harmed for key in budgets_left_broken(self.world, owner)}
 
     @property
     def succeeds(self) -> bool:
+        """Whether the simulation ends, and all workloads and the control plane survive."""
         return self.world.settled and not (
             self.down or self.below_budget or self.world.stopped_because
         )
 
     @property
     def fails_in_any_order(self) -> bool:
-        """Whether a workload fails that has no Pending pod, so that no placement could help it."""
-        failing = *(each.owner for each in self.down), *self.below_budget
+        """Whether a failing workload has no Pending pod, so that no placement could help it."""
+        failing = *(effect.owner for effect in self.down), *self.below_budget
         return any(
             all(live.node for live in active_pods_of(owner, self.world.store)) for owner in failing
         )
 
     @property
     def held_pods(self) -> list[LivePod]:
-        """The pods on failed nodes whose names or disks their replacements wait for."""
+        """The terminating pods on failed nodes that keep their replacements from running.
+
+        Such a pod still has its volume, or the name that its replacement needs in a StatefulSet.
+        """
         world = self.world
         unready = [live for live in world.store.pods.unsettled() if live.node and not live.terminal]
-        new = (live for live in unready if not world.is_dead(live.node))
-        disks = (
-            disk
-            for live in new
-            for disk in world.attachments.attached_elsewhere(live.pod, world.snapshot)
-        )
-        holders = {key for disk in disks for key in disk.pods}
+        volume_holders: set[str] = set()
+        for live in unready:
+            if not world.is_dead(live.node):
+                for volume in world.attachments.attached_elsewhere(live.pod, world.snapshot):
+                    volume_holders.update(volume.pods)
         lost = (live for live in unready if live.node in world.failed_nodes and live.terminating)
-        return [live for live in lost if live.ordinal is not None or live.key in holders]
+        return [live for live in lost if live.ordinal is not None or live.key in volume_holders]
 
 
-def _without_own_nodes(effect: Effect, lost: int) -> Effect:
+def _without_lost_daemons(effect: Effect, lost: int) -> Effect:
+    """Return the effect on a DaemonSet that no longer wants its `lost` pods on failed nodes."""
     if not lost:
         return effect
     wanted = min(effect.wanted, effect.before - lost)

@@ -1,4 +1,8 @@
-"""The margin of a change that completes without harm: the room that is left."""
+"""Says how much room is left after a rollout that completes without harm.
+
+A rollout may work today and yet leave the nodes full. So the answer gets a row such as "room for 3
+more such pods", which is counted in the cluster as the simulation leaves it (`World`).
+"""
 
 from collections.abc import Iterator
 from typing import Final
@@ -19,14 +23,15 @@ from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.world import World
 
 _MAX_COUNTED: Final = 100
-_AMPLE: Final = 10
-"""Room for so many pods is no news."""
+"""The number of further pods at which counting stops."""
+_AMPLE_ROOM: Final = 10
+"""With room for at least this many pods, the row is shown only with --details."""
 _MAX_PLACED: Final = 5
-"""Pods that depend on each other are placed one by one, which costs a replay each."""
+"""The limit in place of `_MAX_COUNTED` if each pod needs its own replay of the scheduler."""
 
 
 def room_rows(world: World, live: LivePod) -> Iterator[Row]:
-    """Yield how many more pods like this one would get a node at the end, without preemption."""
+    """Yield rows on how many more pods like `live` would get a node, without preemption."""
     scheduler = world.scheduler
     cluster = world.cluster
     if Ability.FILTER_NODE not in scheduler.abilities or not scheduler.serves(live.view):
@@ -36,84 +41,109 @@ def room_rows(world: World, live: LivePod) -> Iterator[Row]:
         return
     if live.pod.spec.resource_claims:
         return  # one more pod would need devices of its own
-    pod = cluster.view(_another(live.pod))
-    count, is_all = _count(pod, cluster, scheduler)
+    pod = cluster.view(_extra_pod_like(live.pod))
+    count, is_exact = _count_fitting(pod, cluster, scheduler)
     more = format_count(count, "more such pod")
-    room = f"for {more}" if is_all else f"for at least {more}"
     if not count:
         room = "none left for one more such pod"
-    texts = room, *_growth(world, live)
-    is_ample = count >= _AMPLE and not texts[1:]
-    yield from (Row(Label.ROOM, text, is_detail=is_ample, is_replayed=True) for text in texts)
+    elif is_exact:
+        room = f"for {more}"
+    else:
+        room = f"for at least {more}"
+    remarks = list(_other_limits(world, live))
+    is_detail = count >= _AMPLE_ROOM and not remarks
+    for text in (room, *remarks):
+        yield Row(Label.ROOM, text, is_detail=is_detail, is_replayed=True)
 
 
-def _another(pod: Pod) -> Pod:
+def _extra_pod_like(pod: Pod) -> Pod:
     """Return one more pod like this one. It would have claims of its own, which are left out."""
-    volumes = tuple(v for v in pod.spec.volumes if not (v.persistent_volume_claim or v.ephemeral))
-    return _named(pod.with_spec(node_name="", volumes=volumes), 0)
+    volumes = tuple(
+        volume
+        for volume in pod.spec.volumes
+        if not (volume.persistent_volume_claim or volume.ephemeral)
+    )
+    return _pending_copy(pod.with_spec(node_name="", volumes=volumes), 0)
 
 
-def _named(pod: Pod, number: int) -> Pod:
+def _pending_copy(pod: Pod, number: int) -> Pod:
+    """Return a Pending copy of the pod, with `number` in its name to make that unique."""
     metadata = replace(pod.metadata, name=f"{pod.name}-more-{number}", uid="")
     return replace(pod, metadata=metadata, status=PodStatus(phase="Pending"))
 
 
-def _count(pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> tuple[int, bool]:
-    """Return how many such pods fit, and whether no more do."""
-    spreads = (
+def _count_fitting(pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> tuple[int, bool]:
+    """Return how many copies of the pod fit, and whether that is exact and no lower bound."""
+    hard_spread_rules = (
         rule
         for rule in pod.pod.spec.topology_spread_constraints
         if rule.when_unsatisfiable != "ScheduleAnyway"
     )
     affinity = pod.pod.spec.affinity
-    if pod.has_required_anti_affinity or any(spreads) or (affinity and affinity.pod_affinity):
-        return _place(pod, cluster, scheduler)
+    has_pod_affinity = affinity and affinity.pod_affinity
+    # With these rules, each copy changes where the next may go, so the nodes cannot be summed up.
+    if pod.has_required_anti_affinity or any(hard_spread_rules) or has_pod_affinity:
+        return _count_by_placing(pod, cluster, scheduler)
     rules = scheduler.rules_if_tried(pod, cluster)
-    count = 0
     nodes = cluster.nodes_with_free(pod.requests)
-    for node in filter(rules.fits, nodes) if rules else ():
-        count += 1 if pod.host_ports else _copies_on(node, pod)
+    if not rules:  # the scheduler rejects the pod before it looks at any node
+        return 0, True
+    count = 0
+    for node in filter(rules.fits, nodes):
+        count += 1 if pod.host_ports else _copies_on(node, pod)  # a node has each port once
         if count >= _MAX_COUNTED:
             return _MAX_COUNTED, False
     return count, True
 
 
 def _copies_on(node: NodeView, pod: PodView) -> int:
+    """Return how many copies of the pod the node's free resources and pod slots can hold."""
     slots = node.allocatable.get("pods", 0) - len(node.pods)
     requests = ((name, need) for name, need in pod.requests.items() if need > 0)
     return min([slots, *(node.free(name) // need for name, need in requests)])
 
 
-def _place(pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> tuple[int, bool]:
+def _count_by_placing(pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> tuple[int, bool]:
+    """Place copies of the pod one by one. Return how many fit, and whether no more would."""
     for count in range(_MAX_PLACED):
-        view = cluster.view(_named(pod.pod, count))
-        rules = scheduler.rules_if_tried(view, cluster)
-        nodes = filter(rules.fits, cluster.nodes_with_free(view.requests)) if rules else iter(())
-        if (node := next(nodes, None)) is None:
+        copy = cluster.view(_pending_copy(pod.pod, count))
+        rules = scheduler.rules_if_tried(copy, cluster)
+        if not rules:
             return count, True
-        cluster = scheduler.bind(view, cluster, node.name)
+        node = next(filter(rules.fits, cluster.nodes_with_free(copy.requests)), None)
+        if node is None:
+            return count, True
+        cluster = scheduler.bind(copy, cluster, node.name)
     return _MAX_PLACED, False
 
 
 def _room_beside_daemons(world: World, live: LivePod) -> Iterator[Row]:
+    """Yield a row on the least free cpu and memory among the nodes of a DaemonSet.
+
+    A DaemonSet never wants a second pod on a node, so a count of further pods would not help.
+    """
     pods = world.store.active_pods_of(live.owner) if live.owner else ()
-    nodes = [world.cluster.nodes[each.node] for each in pods if each.node in world.cluster.nodes]
-    names = [name for name in (CPU, MEMORY) if nodes and live.view.requests.get(name)]
-    least = {name: max(0, min(node.free(name) for node in nodes)) for name in names}
-    if full := [name for name, free in least.items() if not free]:
+    nodes = [world.cluster.nodes[pod.node] for pod in pods if pod.node in world.cluster.nodes]
+    if not nodes:
+        return
+    resources = [name for name in (CPU, MEMORY) if live.view.requests.get(name)]
+    least_free = {name: max(0, min(node.free(name) for node in nodes)) for name in resources}
+    used_up = [name for name, free in least_free.items() if not free]
+    if used_up:
         where = inflect(len(nodes), "its node", "at least one of its nodes")
-        yield Row(Label.ROOM, f"no free {' or '.join(full)} on {where}", is_replayed=True)
-    elif amounts := [f"{show(name, free)} {name}" for name, free in least.items()]:
+        yield Row(Label.ROOM, f"no free {' or '.join(used_up)} on {where}", is_replayed=True)
+    elif least_free:
+        amounts = [f"{show(name, free)} {name}" for name, free in least_free.items()]
         where = inflect(len(nodes), "its node", "each of its nodes")
         yield Row(Label.ROOM, f"at least {join_all(amounts)} free on {where}", is_replayed=True)
 
 
-def _growth(world: World, live: LivePod) -> Iterator[str]:
-    """Yield how far Cluster Autoscaler may grow the pod's pool, and what a quota allows."""
+def _other_limits(world: World, live: LivePod) -> Iterator[str]:
+    """Yield what the count leaves out: that the pod's pool may grow, or a quota may allow fewer."""
     for pool in pools_of(world.initial.cluster).containing([live.node]):
-        left = (pool.maximum or 0) - pool.target_size - len(world.scaled_up)
-        if world.autoscaling is not None and left > 0:
-            yield f"pool {pool.name} may add {format_count(left, 'node')}"
+        addable_nodes = (pool.maximum or 0) - pool.target_size - len(world.scaled_up)
+        if world.autoscaling is not None and addable_nodes > 0:
+            yield f"pool {pool.name} may add {format_count(addable_nodes, 'node')}"
     if quotas := world.snapshot.in_namespace(ResourceQuota, live.pod.namespace):
         names = sorted(quota.name for quota in quotas.values())
         yield f"{noun_and_names('ResourceQuota', names)} may allow fewer"

@@ -1,4 +1,9 @@
-"""The rows that say how to get what the input of a simulation lacks."""
+"""Tells the user how to get the objects that the input of a simulation lacks.
+
+If a result is "not checked" because, say, no PodDisruptionBudgets were read, the answer gets a
+"Check" row. That row has the command that saves the missing objects, or names the right that is
+needed to list them.
+"""
 
 from collections.abc import Iterator
 from typing import Final
@@ -20,32 +25,41 @@ SAVE_ALL_PODS: Final = Row(
 
 
 def saving_rows(snapshot: Snapshot, *kinds: str) -> tuple[Row, ...]:
-    """Return the row on how to get the objects of these kinds, if there are any."""
+    """Return one row on how to get the objects of these kinds; none if no kind can be saved."""
     from kschedx.diagnosis.explain.diagnoses.scheduler.undecided import resources_to_save
     from kschedx.model.cluster.printed_commands import saving_command
 
+    # `unread` has the kinds that the cluster was asked for in vain. Saving them would fail too.
     if forbidden := sorted(snapshot.unread.intersection(kinds)):
-        ask = f"ask for the right to list {join_few_names(forbidden)} objects, if you lack it"
-        return (Row(Label.CHECK, ask),)
-    if not (resources := resources_to_save(kinds)):
+        text = f"ask for the right to list {join_few_names(forbidden)} objects, if you lack it"
+        return (Row(Label.CHECK, text),)
+    resources = resources_to_save(kinds)
+    if not resources:
         return ()
-    save = "save the missing objects, and read them with another -f more.json"
-    return (Row(Label.CHECK, save, (saving_command(resources),)),)
+    text = "save the missing objects, and read them with another -f more.json"
+    return (Row(Label.CHECK, text, (saving_command(resources),)),)
 
 
 def input_rows(world: World, key: str) -> tuple[Row, ...]:
-    """Return how to get what would decide about one entry of `World.not_checked`."""
+    """Return the rows on how to get the input that would decide an undecided pod or workload.
+
+    `key` names that pod or workload in `World.not_checked`, whose values are the reasons.
+    """
     if world.not_checked[key] == unseen_pods(world.snapshot):
         return (SAVE_ALL_PODS,)
     return saving_rows(world.snapshot, *_unread_kinds(world, key))
 
 
 def _unread_kinds(world: World, key: str) -> Iterator[str]:
-    if (live := undecided_pod(world, key)) is None:
+    """Yield the kinds of objects whose absence leaves the pod or workload `key` undecided."""
+    live = undecided_pod(world, key)
+    if live is None:  # the key may name a workload instead
         facts = missing_facts_of(world, (owner for owner in world.watched if str(owner) == key))
         yield from (fact.kind for fact in facts.values())
         return
+    # Replay the scheduler with every rule, and collect the causes that say "this was not read".
     attempt = world.scheduler.attempt(live.view, world.cluster, every_rule=True, dry_runs=False)
     causes = [cause for group in attempt.grouped.alike for cause in group.example.causes]
-    causes += attempt.prefilter.causes if attempt.prefilter else ()
+    if attempt.prefilter:
+        causes += attempt.prefilter.causes
     yield from (cause.kind for cause in causes if isinstance(cause, SnapshotLacks))

@@ -1,4 +1,9 @@
-"""The diagnosis of a pod that is Pending at the end of a simulation."""
+"""Diagnoses a pod that is Pending at the end of a simulation, as `kschedx why` does a real one.
+
+First the scheduler is replayed for the pod in the simulated cluster (`World`). What that finds is
+the pod's `Evidence`, to which the autoscaler's answer can be added. `pending_summary` then turns
+the evidence into a reason and rows for the user.
+"""
 
 from collections.abc import Iterable, Iterator
 from typing import Final
@@ -17,7 +22,10 @@ from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.world import World
 
 _MAX_REASON_WORDS: Final = 18
-"""The verdict of a simulation also says where it stops, and who would be down."""
+"""A longer reason about a lack of room is shortened, and moves into a row.
+
+The verdict of a simulation must also say where it stops, and which workloads would be down.
+"""
 
 
 def evidence_of(world: World, live: LivePod) -> Evidence:
@@ -25,16 +33,20 @@ def evidence_of(world: World, live: LivePod) -> Evidence:
     cluster = cluster_now(world)
     workloads = dict(world.store.workloads)
     if live.owner in workloads and world.initial.has(live):
-        del workloads[live.owner]  # the pod was not made from a template that the simulation wrote
+        # An old pod was not made from the template that the simulation has written.
+        del workloads[live.owner]
     # Diagnoses look up the workloads, including the ReplicaSets that the simulation has created.
     cluster = cluster.with_snapshot(cluster.snapshot.with_objects(workloads.values()))
-    others = {} if world.scheduler.serves(live.view) else world.batch_schedulers
-    scheduler = others.get(live.pod.spec.scheduler_name, world.scheduler)
+    other_schedulers = {} if world.scheduler.serves(live.view) else world.batch_schedulers
+    scheduler = other_schedulers.get(live.pod.spec.scheduler_name, world.scheduler)
     return evidence_without_autoscaler(scheduler, live.view.pod, cluster)
 
 
 def with_old_pods(evidence: Evidence, world: World) -> Evidence:
-    """Return the evidence with the old pods of the pod's rollout, if only they are in its way."""
+    """Add to the evidence whether only the old pods of its own rollout are in the pod's way.
+
+    Return the evidence unchanged if the pod fits a node, or is not rejected by the nodes.
+    """
     attempt = evidence.attempt
     is_rejected_by_nodes = attempt.held is None and attempt.prefilter is None
     if attempt.winners or not (is_rejected_by_nodes and world.scheduler.serves(attempt.pod)):
@@ -50,11 +62,15 @@ def evidence_with_autoscaler(world: World, live: LivePod) -> Evidence:
 
 
 def with_autoscaler(evidence: Evidence, world: World) -> Evidence:
-    """Return the evidence with the reason why the autoscaler adds no node, if there is one."""
+    """Add to the evidence why the autoscaler does not get the pod a node.
+
+    Return the evidence unchanged if the autoscaler has no answer, or adds a node that will work.
+    """
     answer = scale_up(world, evidence.pod)
     if answer is None or (answer.adds and not answer.trouble):
         return evidence
 
+    # A diagnosis may also ask about another pod, such as a changed copy of this one.
     def replay(pod: Pod) -> ScaleUp:
         return answer if pod == evidence.pod else scale_up(world, pod) or answer
 
@@ -64,7 +80,8 @@ def with_autoscaler(evidence: Evidence, world: World) -> Evidence:
 def pending_summary(evidence: Evidence, name: str, today: ClusterView | None = None) -> Summary:
     """Return the reason and the rows that `why` would show for the pod, which is called `name`.
 
-    `today` is the cluster before the simulation.
+    `today` is the cluster before the simulation. If it is given, a row about something that has
+    changed since begins with "by then".
     """
     from kschedx.diagnosis.explain.diagnoses.capacity.lacks_room import too_little
     from kschedx.diagnosis.explain.diagnoses.table import diagnose
@@ -73,22 +90,30 @@ def pending_summary(evidence: Evidence, name: str, today: ClusterView | None = N
     symptom = f"{name} stays Pending"
     if evidence.attempt.winners:
         return Summary("it fits a node, but nothing makes the scheduler retry it", symptom=symptom)
-    # No leads: they rest on events and ages, which a simulated pod does not have.
-    found = Investigation(evidence, diagnose(evidence), needs=(), leads=())
-    rows = (row.as_detail() if row.label is Label.PREEMPTION else row for row in found.rows)
-    later = set(_about_later_state(evidence, today)) if today is not None else set()
-    rows = (replace(r, text=f"by then, {r.text}") if r.label in later else r for r in rows)
+    # Leads blame a component by events and ages, which a simulated pod does not have.
+    investigation = Investigation(evidence, diagnose(evidence), needs=(), leads=())
+
+    rows = [row.as_detail() if row.label is Label.PREEMPTION else row for row in investigation.rows]
+    if today is not None:
+        later_labels = set(_labels_of_later_state(evidence, today))
+        rows = [
+            replace(row, text=f"by then, {row.text}") if row.label in later_labels else row
+            for row in rows
+        ]
+
+    # The reason gets long if some nodes lack room, and `others` reject the pod for other causes.
     shortage = evidence.shortage
-    if shortage is not None and shortage.others and len(found.reason.split()) > _MAX_REASON_WORDS:
-        lack = too_little(shortage, evidence)
-        every = *rows, Row(Label.NODES, found.reason, is_replayed=True)
-        return Summary(f"the nodes that it may use have {lack}", every, symptom=symptom)
-    shared = found.diagnosis.shared_reason(evidence)
-    return Summary(found.reason, tuple(rows), symptom=symptom, shared_cause=shared)
+    reason = investigation.reason
+    if shortage is not None and shortage.others and len(reason.split()) > _MAX_REASON_WORDS:
+        short_reason = f"the nodes that it may use have {too_little(shortage, evidence)}"
+        rows.append(Row(Label.NODES, reason, is_replayed=True))
+        return Summary(short_reason, tuple(rows), symptom=symptom)
+    shared_cause = investigation.diagnosis.shared_reason(evidence)
+    return Summary(reason, tuple(rows), symptom=symptom, shared_cause=shared_cause)
 
 
-def _about_later_state(evidence: Evidence, today: ClusterView) -> Iterator[Label]:
-    """Yield the labels of the rows that would otherwise seem to describe the cluster as it is."""
+def _labels_of_later_state(evidence: Evidence, today: ClusterView) -> Iterator[Label]:
+    """Yield the labels of the rows whose facts hold after the simulation, but not today."""
     nodes = evidence.cluster.nodes
     if _room_has_changed(evidence, today):
         yield Label.FREE
@@ -108,7 +133,9 @@ def _room_has_changed(evidence: Evidence, today: ClusterView) -> bool:
         nodes = filter(None, map(cluster.nodes.get, names))
         return max((node.free(resource) for node in nodes), default=0)
 
-    short = evidence.shortage.short if evidence.shortage is not None else {}
+    if evidence.shortage is None:
+        return False
     return any(
-        most_free(today, *lack) != most_free(evidence.cluster, *lack) for lack in short.items()
+        most_free(today, resource, names) != most_free(evidence.cluster, resource, names)
+        for resource, names in evidence.shortage.short.items()
     )

@@ -1,4 +1,8 @@
-"""The names and states of simulated pods, in words."""
+"""Puts the names and states of simulated pods into words, for the explanation of a simulation.
+
+For example, a drain may wait for "2 pods of Deployment web", or for a pod that "is on n1, but is
+not Ready". A `LivePod` is a pod in the simulated cluster, and `World` is that cluster.
+"""
 
 from collections.abc import Iterable
 from typing import Final
@@ -11,27 +15,40 @@ from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.world import World
 
 _MAX_WORKLOADS: Final = 2
+"""With more workloads than this, only the first is named, and the others are counted."""
 
 
 def name_pods(pods: Iterable[LivePod], world: World, namespace: str = "") -> str:
-    """Name pods by their workloads, such as "2 pods of Deployment web and pod low"."""
-    by_workload: dict[str, set[str]] = {}
+    """Name pods by their workloads, such as "2 pods of Deployment web and pod low".
+
+    The names of objects in `namespace` leave their namespace out.
+    """
+    # A pod without a workload is a group of its own.
+    keys_by_group: dict[str, set[str]] = {}
+    bare_pod_groups: set[str] = set()
     for live in pods:
         owner = world.store.workload_of(live)
-        name = f"pod {relative_name(live.key, namespace)}"
-        if owner is not None:
-            name = name_owner(owner, namespace)
-        by_workload.setdefault(name, set()).add(live.key if owner is not None else "")
-    if len(by_workload) > _MAX_WORKLOADS:
-        count = sum(map(len, by_workload.values()))
-        first, keys = next(iter(by_workload.items()))
-        if keys == {""}:
+        if owner is None:
+            group = f"pod {relative_name(live.key, namespace)}"
+            bare_pod_groups.add(group)
+        else:
+            group = name_owner(owner, namespace)
+        keys_by_group.setdefault(group, set()).add(live.key)
+
+    if len(keys_by_group) > _MAX_WORKLOADS:
+        count = sum(map(len, keys_by_group.values()))
+        first = next(iter(keys_by_group))
+        if first in bare_pod_groups:
             return f"{first} and {count - 1} other pods"
-        return f"{count} pods of {first} and {len(by_workload) - 1} other workloads"
-    return " and ".join(
-        name if keys == {""} else f"{inflect(len(keys), 'a pod', f'{len(keys)} pods')} of {name}"
-        for name, keys in by_workload.items()
-    )
+        return f"{count} pods of {first} and {len(keys_by_group) - 1} other workloads"
+    phrases = []
+    for group, keys in keys_by_group.items():
+        if group in bare_pod_groups:
+            phrases.append(group)
+        else:
+            amount = inflect(len(keys), "a pod", f"{len(keys)} pods")
+            phrases.append(f"{amount} of {group}")
+    return " and ".join(phrases)
 
 
 def why_not_removed(world: World, live: LivePod) -> str:
@@ -48,19 +65,21 @@ def why_not_removed(world: World, live: LivePod) -> str:
 
 
 def state_on_node(live: LivePod, world: World) -> str:
-    """Return the end of a sentence on a pod that has a node, but is not Ready."""
+    """Return the end of a sentence on a pod that has a node, but is not Ready.
+
+    The caller puts the pod's name in front, to get "web-0 is on n1, but does not start".
+    """
     status = live.pod.status
     on_node = f"is on {live.node}"
     if world.is_dead(live.node):
         return f"is not Ready, and {world.initial.why_dead(live.node)}"
     fault = fault_of(live.pod, world.initial.cluster)
-    if fault is not None and any(
-        container_status.restart_count for container_status in status.container_statuses
-    ):
+    has_restarted = any(container.restart_count for container in status.container_statuses)
+    if fault is not None and has_restarted:
         return fault.detail
     for container in (*status.init_container_statuses, *status.container_statuses):
         reason = container.state.waiting.reason if container.state.waiting else ""
-        if reason not in IN_PROGRESS:
+        if reason not in IN_PROGRESS:  # those are normal during a start, as ContainerCreating is
             fails = "cannot get its image" if reason in IMAGE_ERRORS else "does not run"
             return f"{on_node}, but its container {container.name} {fails} ({reason})"
     return f"{on_node}, but {'does not start' if live.pod.pending else 'is not Ready'}"

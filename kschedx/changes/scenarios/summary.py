@@ -1,4 +1,9 @@
-"""Summary: the cause, the rows and the outlook of a simulated rollout or drain."""
+"""Defines `Summary`, the explanation of one simulation, and the rows that many summaries share.
+
+An answer about a rollout or a drain begins with a verdict, such as "Stuck: the new pod stays
+Pending". Below it come rows, each with a label such as "Why" or "Unsure" and one fact. A `Summary`
+supplies the cause for the verdict, and those rows.
+"""
 
 from collections.abc import Iterable, Iterator
 from typing import Final, Self
@@ -18,20 +23,23 @@ from kschedx.replay.simulate.world import World
 
 
 class Summary(Record):
-    """What a card says about one simulation, apart from the answer and the fixes."""
+    """The cause, the rows and the outlook that explain how one simulation ends."""
 
     cause: str = ""
-    """A clause on why it gets stuck. """
+    """A clause on why the simulated change gets stuck; empty if there is nothing to explain."""
     rows: tuple[Row, ...] = ()
     outlook: str = ""
-    """Sentences on the state in which it ends."""
+    """Sentences on the state in which the cluster is left."""
     symptom: str = ""
     """A clause that `cause` explains, such as "the new pod stays Pending"; may be empty."""
 
     dips: tuple[Row, ...] = ()
-    """The rows on a passing drop in Ready pods, which the verdict or the table may have too."""
+    """The rows on a temporary drop in Ready pods.
+
+    They are apart from `rows`, because the verdict or the table of workloads may say the same.
+    """
     shared_cause: str = ""
-    """`cause` without the names of the pod and its node; empty if it has none."""
+    """`cause` without the names of a pod and its node, so that workloads can share it, or empty."""
 
     @property
     def reason(self) -> str:
@@ -40,6 +48,7 @@ class Summary(Record):
 
     @property
     def as_doubt(self) -> Doubt:
+        """The summary as a reason why the change is not checked."""
         return Doubt(self.reason, rows=self.rows)
 
     def with_rows(self, *rows: Row) -> Self:
@@ -50,10 +59,14 @@ ENDLESS: Final = Summary(
     "the simulation never comes to an end",
     (Row(Label.WHY, "the same events repeat, such as pods that are created and evicted"),),
 )
+"""The summary of a simulation that never settles."""
 
 
 def undecided_summary(world: World, namespace: str = "") -> Summary:
-    """Return the summary of a simulation that cannot predict the fate of a pod or workload."""
+    """Return the summary of a simulation that cannot predict the fate of a pod or workload.
+
+    If there are several, it is about the first by name. Names in `namespace` leave that out.
+    """
     key, why = min(world.not_checked.items())
     live = world.store.pods.get(key)
     name = key if live is None else name_pods([live], world, namespace)
@@ -70,19 +83,28 @@ def assumption_row(clause: str) -> Row:
 
 
 def ailing_rows(workloads: Iterable[str]) -> Iterator[Row]:
-    """Yield the assumption about the workloads that get new pods, but lack some already."""
+    """Yield the assumption that new pods start, for workloads whose present pods are failing.
+
+    Yield nothing if `workloads` is empty.
+    """
     if names := join_few_names(sorted(workloads)):
-        now = "although some are refused, Pending or not Ready even before the change"
-        yield assumption_row(f"the new pods of {names} start, {now}")
+        yield assumption_row(
+            f"the new pods of {names} start, "
+            "although some are refused, Pending or not Ready even before the change"
+        )
 
 
 def victims_of(events: Iterable[SimulationEvent]) -> tuple[str, ...]:
-    """Return the keys of all pods that the events preempt, also of new and terminating ones."""
-    return tuple(dict.fromkeys(key for e in events for key in e.facts.get("victims", ())))
+    """Return the keys of all pods that the events preempt, including new and terminating pods."""
+    keys = (key for event in events for key in event.facts.get("victims", ()))
+    return tuple(dict.fromkeys(keys))
 
 
 def preemption_rows(outcome: Outcome, naming: Naming) -> Iterator[Row]:
-    """Yield what the table does not say about preemptions, and the victims as a detail."""
+    """Yield the rows on preemptions, for an answer whose table lists the harmed workloads.
+
+    The rows that would repeat that table, such as the victims, are shown only with --details.
+    """
     shown = list(rows_beside_table(outcome, naming))
     yield from shown
     for row in eviction_rows(outcome, naming, Label.PREEMPTION):
@@ -91,7 +113,7 @@ def preemption_rows(outcome: Outcome, naming: Naming) -> Iterator[Row]:
 
 
 def unread_budgets(world: World) -> Doubt:
-    """Return the doubt about budgets, with the way to get them."""
+    """Return the doubt that no PodDisruptionBudgets were read, with advice on how to get them."""
     message = "no PodDisruptionBudgets were read: if there is none, add --complete"
     rows = saving_rows(world.snapshot, PodDisruptionBudget.kind_name)
     return Doubt(message, rows=rows, code=DoubtCode.NOT_READ)
@@ -100,3 +122,4 @@ def unread_budgets(world: World) -> Doubt:
 ONE_ORDER: Final = Row(
     Label.UNSURE, "in another order of events, other pods may be evicted or wait"
 )
+"""The warning that the answer shows only one of several possible orders of events."""

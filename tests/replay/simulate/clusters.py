@@ -13,11 +13,8 @@ from kschedx.answers.setup import Setup
 from kschedx.answers.upgrade import UpgradeOptions
 from kschedx.answers.upgrade_target import find_workload
 from kschedx.changes.scenarios.drain.kubectl import DrainOptions
-from kschedx.changes.scenarios.drain.maintenance import (
-    Maintenance,
-    NodeReplacement,
-    SimulatedMaintenance,
-)
+from kschedx.changes.scenarios.drain.maintenance import Maintenance, SimulatedMaintenance
+from kschedx.changes.scenarios.drain.node_replacement import NodeReplacement
 from kschedx.changes.scenarios.rollout.policies import Hold, Reserve
 from kschedx.model.api.release import parse_release
 from kschedx.model.api.workloads.rollable import Rollable

@@ -8,7 +8,7 @@ from typing import Any
 from hypothesis import HealthCheck, assume, given, settings
 from hypothesis import strategies as st
 
-from kschedx.changes.scenarios.drain.maintenance import NodeReplacement, NodeReturn
+from kschedx.changes.scenarios.drain.node_replacement import NodeReplacement, NodeReturn
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.cluster.budgets import budget_health
 from kschedx.model.cluster.ownership import replicas_of

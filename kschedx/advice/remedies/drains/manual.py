@@ -27,7 +27,8 @@ from kschedx.base.record import replace
 from kschedx.base.words import MAX_NAMES_LISTED, noun_and_names
 from kschedx.changes.scenarios.drain.kubectl import BlockReason
 from kschedx.changes.scenarios.drain.local_data import tied_node
-from kschedx.changes.scenarios.drain.maintenance import NodeReturn, SimulatedMaintenance
+from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance
+from kschedx.changes.scenarios.drain.node_replacement import NodeReturn
 from kschedx.changes.scenarios.drain.operators.reaction import first_down, is_up
 from kschedx.changes.scenarios.drain.report import DrainRun
 from kschedx.diagnosis.rows.row import Label, Row

@@ -13,7 +13,8 @@ from kschedx.advice.fix import Fix
 from kschedx.base.record import replace
 from kschedx.base.words import join_few_names
 from kschedx.changes.scenarios.drain.kubectl import DrainOptions
-from kschedx.changes.scenarios.drain.maintenance import NodeReplacement, SimulatedMaintenance
+from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance
+from kschedx.changes.scenarios.drain.node_replacement import NodeReplacement
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.printed_commands import kubectl
 

@@ -50,11 +50,8 @@ from kschedx.changes.scenarios.drain.kubectl import (
     DrainOptions,
     UnevictedPod,
 )
-from kschedx.changes.scenarios.drain.maintenance import (
-    Maintenance,
-    NodeReplacement,
-    SimulatedMaintenance,
-)
+from kschedx.changes.scenarios.drain.maintenance import Maintenance, SimulatedMaintenance
+from kschedx.changes.scenarios.drain.node_replacement import NodeReplacement
 from kschedx.changes.scenarios.drain.operators.operators import Managed
 from kschedx.changes.scenarios.drain.variants import never_leaves, without_budgets
 from kschedx.changes.scenarios.rollout.change import with_replicas

@@ -1,4 +1,9 @@
-"""The drains, rollouts, waits and Jobs that exceed a time limit."""
+"""Detects the drains, rollouts, waiting commands and Jobs that a change takes past a time limit.
+
+For example, a rollout may complete but miss its `progressDeadlineSeconds`, which fails `kubectl
+rollout status` in a pipeline. The simulation only assumes how long pods take to start and stop, so
+most of these risks are reported as uncertain.
+"""
 
 from collections.abc import Iterator
 
@@ -15,27 +20,37 @@ from kschedx.replay.simulate.controllers.job import seconds_left
 
 
 def detect(change: ChangeResult) -> Iterator[Risk]:
-    """Yield each time limit that is or may be exceeded. The times of pods are only assumed."""
+    """Yield a risk for each time limit that the change exceeds or may exceed."""
+    # A node upgrade gives up on a drain after a time, and removes the node with its pods.
     if change.drain and change.drain.outcome is DrainOutcome.BY_FORCE:
-        forced = change.drain_summary
-        yield Risk(RiskCode.DEADLINE, None, forced.cause, is_certain=forced.is_certain, part=DRAIN)
-    for each in change.rollouts:
-        if each.worst.complete and (missed := each.worst.missed_deadline) is not None:
-            takes = f"{each.subject} may take about {format_age(int(each.run.seconds))}"
-            late = f"miss its progress deadline of {format_duration(missed.deadline_seconds)}"
-            clause = f"{takes} and {late}, which fails kubectl rollout status"
-            yield Risk(
-                RiskCode.DEADLINE, each.name, clause, is_certain=False, part=each.worst.owner
+        summary = change.drain_summary
+        yield Risk(
+            RiskCode.DEADLINE, None, summary.cause, is_certain=summary.is_certain, part=DRAIN
+        )
+
+    for rollout in change.rollouts:
+        if rollout.worst.complete and (missed := rollout.worst.missed_deadline) is not None:
+            clause = (
+                f"{rollout.subject} may take about {format_age(int(rollout.run.seconds))} "
+                f"and miss its progress deadline of {format_duration(missed.deadline_seconds)}, "
+                "which fails kubectl rollout status"
             )
+            yield Risk(
+                RiskCode.DEADLINE, rollout.name, clause, is_certain=False, part=rollout.worst.owner
+            )
+
     for command in change.commands:
         if overrun := command.end.overrun:
-            took, timeout = map(format_duration, overrun)
+            duration, timeout = map(format_duration, overrun)
             clause = f"{command.end.command.name} may time out after {timeout}"
-            cause = f"it takes {took} in the simulation"
+            cause = f"it takes {duration} in the simulation"
             yield Risk(RiskCode.DEADLINE, None, clause, cause, is_certain=False, line=command.line)
+
+    # A write may set or lower the activeDeadlineSeconds of a running Job.
     for write in change.writes:
-        left = seconds_left(write.old, write.new, change.before)
-        if left is not None and left > CONTROLLER_SECONDS:  # after the end of the simulation
-            clause = f"{write.name} would fail unless it completes within {format_rounded(left)}"
+        seconds = seconds_left(write.old, write.new, change.before)
+        # An earlier deadline passes during the simulation, which then shows the Job's failure.
+        if seconds is not None and seconds > CONTROLLER_SECONDS:
+            clause = f"{write.name} would fail unless it completes within {format_rounded(seconds)}"
             line = change.line_of(write)
             yield Risk(RiskCode.DEADLINE, write.name, clause, is_certain=False, line=line)

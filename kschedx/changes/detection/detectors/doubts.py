@@ -1,4 +1,10 @@
-"""What was not read or is not simulated, and could hide a risk."""
+"""Collects the doubts about a simulated change, which keep its verdict from being "OK".
+
+A doubt is something that kschedx did not read or does not simulate, and that could hide a risk. For
+example, if the input has no PodDisruptionBudgets, it is unknown whether a drain violates one. A
+doubt with `is_about_outcome` leaves open whether the change completes at all. Any other doubt only
+leaves open whether the change is safe.
+"""
 
 from __future__ import annotations
 
@@ -32,112 +38,160 @@ if TYPE_CHECKING:
 
 
 def detect(change: ChangeResult) -> Iterator[Doubt]:
-    """Yield the doubts of the parts, the commands, the written objects and the whole simulation."""
-    of_parts = [doubt for each in change.rollouts if (doubt := each.doubt)]
+    """Yield the doubts about the rollouts, the drain, the commands and the written objects."""
+    # The order matters, because an answer shows the details of the first doubt only.
+    drain_and_rollout_doubts = _drain_and_rollout_doubts(change)
+    yield from drain_and_rollout_doubts
+    yield from _command_doubts(change)
+    yield from _start_doubts(change.doubted_starts, is_about_outcome=True)
+    if change.unknowns is not None:  # an apply of manifests has its doubts for each object
+        yield from change.unknowns
+    elif not drain_and_rollout_doubts:
+        yield from _simulation_doubts(change)
+    yield from _effect_doubts(change)
+    yield from _missing_pod_doubts(change)
+
+    # These doubts are about pods that start later, such as after a restart or for a CronJob.
+    if change.restarts:
+        yield from change.restarts.doubts()
+    if change.next_runs:
+        yield from change.next_runs.doubts()
+    yield from _start_doubts(change.start_obstacles, is_about_outcome=False)
+    yield from _start_doubts(change.replacements.doubted_starts, is_about_outcome=False)
+
+    yield from _dry_run_doubts(change)
+
+
+def _drain_and_rollout_doubts(change: ChangeResult) -> list[Doubt]:
+    """Return why the outcome of the drain is not known, followed by the doubts of the rollouts."""
+    rollout_doubts = [doubt for rollout in change.rollouts if (doubt := rollout.doubt)]
     if change.drain and change.drain.outcome is DrainOutcome.NOT_CHECKED:
         why = change.drain.summarizer(change.effects).not_checked()
-        of_parts = [why.as_doubt, *change.drain.worst.doubts, *of_parts]
-    yield from of_parts
-    yield from _of_commands(change)
-    yield from _of_starts(change.doubted_starts, is_about_outcome=True)
-    if change.unknowns is not None:
-        yield from change.unknowns
-    elif not of_parts:
-        yield from _of_simulation(change)
-    yield from _of_effects(change)
-    yield from _of_missing_pods(change)
-    yield from change.restarts.doubts() if change.restarts else ()
-    yield from change.next_runs.doubts() if change.next_runs else ()
-    yield from _of_starts(change.start_obstacles, is_about_outcome=False)
-    yield from _of_starts(change.replacements.doubted_starts, is_about_outcome=False)
-    for write in (each for each in change.writes if each.dry_run.doubt):
-        name = short_name(write.name)
-        headline = f"the API server may refuse {name}"
-        origin = RiskOrigin(name, headline, write.dry_run.doubt, about="dry run")
-        yield Doubt.of(origin, DoubtCode.MAY_BE_REFUSED)
+        return [why.as_doubt, *change.drain.worst.doubts, *rollout_doubts]
+    return rollout_doubts
 
 
-def _of_commands(change: ChangeResult) -> Iterator[Doubt]:
+def _dry_run_doubts(change: ChangeResult) -> Iterator[Doubt]:
+    """Yield a doubt for each write whose server-side dry run gave no clear answer."""
+    for write in change.writes:
+        if write.dry_run.doubt:
+            name = short_name(write.name)
+            headline = f"the API server may refuse {name}"
+            origin = RiskOrigin(name, headline, write.dry_run.doubt, about="dry run")
+            yield Doubt.of(origin, DoubtCode.MAY_BE_REFUSED)
+
+
+def _command_doubts(change: ChangeResult) -> Iterator[Doubt]:
+    """Yield the doubts about each command of a script, and about its writes that may be refused."""
     for command in change.commands:
-        yield from (replace(doubt, line=command.line) for doubt in command.end.request.doubts)
-        for write in (each for each in command.end.writes if each.doubts):
-            message = f"{write.name}: {write.doubts[0].message}"
-            code = DoubtCode.MAY_BE_REFUSED
-            yield Doubt(message, line=command.line, code=code, objects=(write.name,))
-    yield from _after_new_webhooks(change.commands) if change.commands else ()
+        for doubt in command.end.request.doubts:
+            yield replace(doubt, line=command.line)
+        for write in command.end.writes:
+            if write.doubts:
+                message = f"{write.name}: {write.doubts[0].message}"
+                code = DoubtCode.MAY_BE_REFUSED
+                yield Doubt(message, line=command.line, code=code, objects=(write.name,))
+    if change.commands:
+        yield from _new_webhook_doubts(change.commands)
 
 
-def _after_new_webhooks(commands: Sequence[CommandResult]) -> Iterator[Doubt]:
-    """Yield the first write that each changed webhook sees. Its server may not run yet."""
-    watched: dict[ObjectName, set[str]] = {}
+def _new_webhook_doubts(commands: Sequence[CommandResult]) -> Iterator[Doubt]:
+    """Yield a doubt for each webhook that the commands create and that sees a later write.
+
+    The webhook's server may not run yet, so that write may be refused. Only the first such write
+    of each webhook is reported.
+    """
+    resources_by_webhook: dict[ObjectName, set[str]] = {}
     for command in commands:
-        end = command.end
-        for write in (*end.request.other_writes, *end.request.writes):
-            words = set(kind_spellings(write.name.kind.partition(".")[0]))
-            for hook in [name for name, resources in watched.items() if resources & words]:
-                del watched[hook]
-                message = f"{hook} may refuse {short_name(write.name)}"
-                yield Doubt(message, line=command.line, code=DoubtCode.POLICY, objects=(hook,))
+        request = command.end.request
+        for write in (*request.other_writes, *request.writes):
+            # A webhook's rules name resources, such as "deployments", and not kinds.
+            spellings = set(kind_spellings(write.name.kind.partition(".")[0]))
+            matching_webhooks = [
+                name for name, resources in resources_by_webhook.items() if resources & spellings
+            ]
+            for webhook in matching_webhooks:
+                del resources_by_webhook[webhook]
+                message = f"{webhook} may refuse {short_name(write.name)}"
+                yield Doubt(message, line=command.line, code=DoubtCode.POLICY, objects=(webhook,))
             is_webhook = write.name.kind.endswith("WebhookConfiguration") and write.after
             if is_webhook and write.old is None:
-                watched[write.name] = admitted_resources(write.after or {}) or set()
+                resources_by_webhook[write.name] = admitted_resources(write.after or {}) or set()
 
 
-def _of_starts(
+def _start_doubts(
     obstacles: Iterable[tuple[ObjectName, StartObstacle]], *, is_about_outcome: bool
 ) -> Iterator[Doubt]:
+    """Yield a doubt for each obstacle that may keep pods from starting, such as an unread Secret.
+
+    An obstacle that is certain is a risk, which the detector `stuck` reports.
+    """
     for name, obstacle in obstacles:
         if not obstacle.is_certain:
             origin = start_origin(name, obstacle)
             yield Doubt.of(origin, doubt_code(obstacle), is_about_outcome=is_about_outcome)
 
 
-def _of_simulation(change: ChangeResult) -> Iterator[Doubt]:
+def _simulation_doubts(change: ChangeResult) -> Iterator[Doubt]:
+    """Yield a doubt if the simulation did not end, left a pod undecided, or lacked some pods."""
     world = change.world
-    is_changed = not change.summaries and world.snapshot is not world.initial.snapshot
-    if not world.settled or world.not_checked:
-        yield (undecided_summary(world) if world.settled else ENDLESS).as_doubt
-    elif is_changed and (unseen := unseen_pods(world.snapshot)):
-        yield Doubt(unseen, rows=(SAVE_ALL_PODS,), code=DoubtCode.NOT_READ)
+    # A rollout or a drain has a summary, and reports its own doubts.
+    is_other_change = not change.summaries and world.snapshot is not world.initial.snapshot
+    if not world.settled:
+        yield ENDLESS.as_doubt
+    elif world.not_checked:
+        yield undecided_summary(world).as_doubt
+    elif is_other_change and (message := unseen_pods(world.snapshot)):
+        yield Doubt(message, rows=(SAVE_ALL_PODS,), code=DoubtCode.NOT_READ)
 
 
-def _of_missing_pods(change: ChangeResult) -> Iterator[Doubt]:
-    """Yield the touched workloads of which the simulation has fewer pods than their status."""
-    first = change.world.initial.store
+def _missing_pod_doubts(change: ChangeResult) -> Iterator[Doubt]:
+    """Yield a doubt for each affected workload whose status counts pods that the input lacks."""
+    initial_store = change.world.initial.store
     cluster = change.before
-    written = (
+    written_owners = (
         Owner.of(write.old) for write in change.writes if write.old and not write.is_unchanged
     )
-    for owner in dict.fromkeys((*written, *(each.owner for each in change.effects))):
-        item = first.workloads.get(owner)
-        if not isinstance(item, Rollable) or not (stated := item.ready_in_status):
+    affected_owners = (effect.owner for effect in change.effects)
+    for owner in dict.fromkeys((*written_owners, *affected_owners)):
+        workload = initial_store.workloads.get(owner)
+        if not isinstance(workload, Rollable) or not (in_status := workload.ready_in_status):
             continue
-        seen = len(active_pods_of(owner, first))
-        named = len(pods_of(cluster, item))
-        if seen < stated and (seen < named or not (seen and cluster.complete)):
-            lacks = (
-                "the ReplicaSets of"
-                if seen < named
-                else f"{stated - seen} of the {stated} Ready pods of"
-            )
-            name = ObjectName(*owner)
-            origin = RiskOrigin(name, f"the input lacks {lacks} {name}", about=OF_INPUT)
-            yield Doubt.of(origin, DoubtCode.NOT_READ)
+        simulated = len(active_pods_of(owner, initial_store))
+        # This also finds, by the name of their owner, the pods whose ReplicaSet was not read.
+        in_input = len(pods_of(cluster, workload))
+        if simulated >= in_status:
+            continue
+        if simulated < in_input:
+            missing = "the ReplicaSets of"
+        elif simulated and cluster.complete:
+            continue  # the input has all pods, so the status is out of date
+        else:
+            missing = f"{in_status - simulated} of the {in_status} Ready pods of"
+        name = ObjectName(*owner)
+        origin = RiskOrigin(name, f"the input lacks {missing} {name}", about=OF_INPUT)
+        yield Doubt.of(origin, DoubtCode.NOT_READ)
 
 
-def _of_effects(change: ChangeResult) -> Iterator[Doubt]:
+def _effect_doubts(change: ChangeResult) -> Iterator[Doubt]:
+    """Yield the doubts about workloads that may not get their pods, and about unread budgets."""
     world = change.world
-    is_failure = bool(change.world.failed_nodes)
-    for effect in () if world.not_checked else change.effects:
-        why = effect.not_checked if effect.is_short else ""
-        if effect.is_subject and effect.owner not in change.summaries:
-            why = why or why_undecided(world, effect.owner)
-        if why and effect.owner not in world.starts.doubts:
-            message = f"{effect_workload_name(effect)} may not get its pods: {why}"
-            yield Doubt(message, is_failure or effect.is_subject)
-    is_forbidden = PodDisruptionBudget.kind_name in world.snapshot.unread
-    if not world.snapshot.read(PodDisruptionBudget) and any(
-        e.dips and not e.goes_down and (e.is_bystander or is_forbidden) for e in change.effects
-    ):
-        is_about_outcome = is_failure and bool(harmed_effects(change.effects))
+    is_node_failure = bool(change.world.failed_nodes)
+    if not world.not_checked:  # otherwise the undecided pods are a doubt already
+        for effect in change.effects:
+            why = effect.not_checked if effect.is_short else ""
+            if effect.is_subject and effect.owner not in change.summaries:
+                why = why or why_undecided(world, effect.owner)
+            if why and effect.owner not in world.starts.doubts:
+                message = f"{effect_workload_name(effect)} may not get its pods: {why}"
+                yield Doubt(message, is_about_outcome=is_node_failure or effect.is_subject)
+
+    if world.snapshot.read(PodDisruptionBudget):
+        return
+    are_budgets_forbidden = PodDisruptionBudget.kind_name in world.snapshot.unread
+    # A workload that loses all its Ready pods has an outage, whatever its budget says.
+    partial_dips = (effect for effect in change.effects if effect.dips and not effect.goes_down)
+    if any(effect.is_bystander or are_budgets_forbidden for effect in partial_dips):
+        # After a failure of nodes, budgets decide whether a lasting loss counts as surviving.
+        is_about_outcome = is_node_failure and bool(harmed_effects(change.effects))
         yield replace(unread_budgets(world), is_about_outcome=is_about_outcome)

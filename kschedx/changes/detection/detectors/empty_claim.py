@@ -1,4 +1,9 @@
-"""The workloads that leave the claim with their data, and start on an empty volume."""
+"""Detects workloads that leave the claim with their data behind, and start on an empty volume.
+
+For example, a renamed StatefulSet gets new PersistentVolumeClaims, because their names contain the
+StatefulSet's name. The old claims still exist, but no pod mounts them. If the change deletes a
+claim, that is a worse risk, which the detector `data_loss` reports.
+"""
 
 from collections.abc import Iterator, Sequence
 
@@ -19,93 +24,121 @@ from kschedx.model.snapshot.snapshot import Snapshot
 
 
 def detect(change: ChangeResult) -> Iterator[Risk]:
-    """Yield each such workload, also if it gets another name. A deleted claim is a worse risk."""
+    """Yield a risk for each written workload that no longer mounts a claim with its data."""
     before = change.before
     after = change.world.snapshot
-    for target in (each for each in change.targets if each.item is not each.before):
-        if (new := target.rollable) is None or not new.desired_pods:
+    for target in change.targets:
+        if target.item is target.before:
+            continue
+        new = target.rollable
+        if new is None or not new.desired_pods:
             continue
         for old in _earlier_versions(target, change):
-            had = _claim_names(old)
-            has = _claim_names(new)
-            left = [name for name in had if name not in has and _has_data(name, old, before, after)]
-            empty = [
-                name for name in has if name not in had and _is_empty(name, new, before, after)
-            ]
-            if left and (empty or _has_other_source(left[0], old, new)):
-                correction = _mount_of_old_claim(target, new, left, empty)
-                yield _risk(target.shown, left[0], empty[:1], correction)
+            old_claims = _claim_names(old)
+            new_claims = _claim_names(new)
+            dropped = [name for name in old_claims if name not in new_claims]
+            added = [name for name in new_claims if name not in old_claims]
+            abandoned = [name for name in dropped if _keeps_data(name, old, before, after)]
+            empty = [name for name in added if _starts_empty(name, new, before, after)]
+            if abandoned and (empty or _has_other_source(abandoned[0], old, new)):
+                correction = _mount_of_old_claim(target, new, abandoned, empty)
+                yield _empty_claim_risk(target.shown, abandoned[0], empty, correction)
                 break
 
 
 def _earlier_versions(target: Target, change: ChangeResult) -> Iterator[Rollable]:
-    """Yield the stored workload, or else the deleted ones that run the same app."""
-    if isinstance(stored := target.before or target.replaces, Rollable):
+    """Yield the workloads whose data the written workload is probably meant to use.
+
+    That is its own version in the cluster. Without one, the workload may have been renamed, so
+    yield the deleted workloads of its namespace that share an image repository with it.
+    """
+    stored = target.before or target.replaces
+    if isinstance(stored, Rollable):
         yield stored
         return
     for kind in APPLIED:
         for old in change.before.in_namespace(kind, target.item.namespace).values():
             is_deleted = Owner.of(old) not in change.world.store.workloads
-            if is_deleted and isinstance(old, Rollable):
-                yield from (
-                    [old] if image_repositories(old) & image_repositories(target.item) else []
-                )
+            if not (is_deleted and isinstance(old, Rollable)):
+                continue
+            if image_repositories(old) & image_repositories(target.item):
+                yield old
 
 
-def _claim_names(item: Rollable) -> list[str]:
-    """Return the claims of its first pod."""
-    own = (
-        f"{each.metadata.name}-{item.name}-{item.first_ordinal}" for each in item.claim_templates
+def _claim_names(workload: Rollable) -> list[str]:
+    """Return the names of the claims that the workload's first pod uses."""
+    # This is how the StatefulSet controller names the claims of volumeClaimTemplates.
+    from_templates = (
+        f"{template.metadata.name}-{workload.name}-{workload.first_ordinal}"
+        for template in workload.claim_templates
     )
-    return [*named_claims(item.template.spec), *own]
+    return [*named_claims(workload.template.spec), *from_templates]
 
 
-def _has_data(name: str, user: Object, before: Snapshot, after: Snapshot) -> bool:
-    was, now = (s.get(PersistentVolumeClaim, f"{user.namespace}/{name}") for s in (before, after))
-    is_kept = now is not None and not now.metadata.deletion_timestamp
-    return is_kept and was is not None and bool(was.spec.volume_name or before.assumed_nodes)
+def _keeps_data(claim_name: str, workload: Object, before: Snapshot, after: Snapshot) -> bool:
+    """Return whether a claim of the workload has a volume, and still exists after the change."""
+    key = f"{workload.namespace}/{claim_name}"
+    old_claim = before.get(PersistentVolumeClaim, key)
+    new_claim = after.get(PersistentVolumeClaim, key)
+    if old_claim is None or new_claim is None or new_claim.metadata.deletion_timestamp:
+        return False
+    # In the cluster that `check --no-cluster` invents, every claim is taken to have a volume.
+    return bool(old_claim.spec.volume_name or before.assumed_nodes)
 
 
-def _is_empty(name: str, user: Object, before: Snapshot, after: Snapshot) -> bool:
-    was, now = (s.get(PersistentVolumeClaim, f"{user.namespace}/{name}") for s in (before, after))
-    return was is None and (now is None or now.spec.data_source is None)
+def _starts_empty(claim_name: str, workload: Object, before: Snapshot, after: Snapshot) -> bool:
+    """Return whether a claim of the workload is new, and is not filled from a `dataSource`."""
+    key = f"{workload.namespace}/{claim_name}"
+    old_claim = before.get(PersistentVolumeClaim, key)
+    new_claim = after.get(PersistentVolumeClaim, key)
+    return old_claim is None and (new_claim is None or new_claim.spec.data_source is None)
 
 
-def _has_other_source(claim: str, old: Rollable, new: Rollable) -> bool:
-    """Return whether the claim's volume keeps its name, but is no claim any more."""
-    sources = {each.name: each.persistent_volume_claim for each in old.template.spec.volumes}
-    names = {name for name, source in sources.items() if source and source.claim_name == claim}
-    return any(v.name in names and not v.persistent_volume_claim for v in new.template.spec.volumes)
+def _has_other_source(claim_name: str, old: Rollable, new: Rollable) -> bool:
+    """Return whether the pod volume that had this claim is now of another type, as emptyDir."""
+    sources = {volume.name: volume.persistent_volume_claim for volume in old.template.spec.volumes}
+    volume_names = {
+        name for name, source in sources.items() if source and source.claim_name == claim_name
+    }
+    return any(
+        volume.name in volume_names and not volume.persistent_volume_claim
+        for volume in new.template.spec.volumes
+    )
 
 
 def _mount_of_old_claim(
-    target: Target, new: Rollable, left: Sequence[str], empty: Sequence[str]
+    target: Target, new: Rollable, abandoned: Sequence[str], empty: Sequence[str]
 ) -> KnownCorrection | None:
-    """Return the field with which a new workload would mount the claim of the one it replaces.
+    """Return the edit with which a new workload would mount the claim of the one it replaces.
 
-    Return None for a stored workload, whose volume can get its earlier value back. Also return
-    None if several claims or pods leave it open which claim belongs where.
+    `abandoned` names the old claims with data, and `empty` the new claims. Return None for a
+    workload that is in the cluster already, whose volume can get its earlier value back. Also
+    return None if several claims or pods leave it open which claim belongs where.
     """
-    if target.before is not None or len(left) != 1 or len(empty) != 1 or new.desired_pods != 1:
+    is_unambiguous = len(abandoned) == 1 and len(empty) == 1 and new.desired_pods == 1
+    if target.before is not None or not is_unambiguous:
         return None
     for volume in new.template.spec.volumes:
         source = volume.persistent_volume_claim
         if source is not None and source.claim_name == empty[0]:
             volume_path = ("spec", "template", "spec", "volumes", f"[{volume.name}]")
             path = (*volume_path, "persistentVolumeClaim", "claimName")
-            return KnownCorrection(target.shown, path, left[0])
+            return KnownCorrection(target.shown, path, abandoned[0])
     return None
 
 
-def _risk(
-    name: ObjectName, left: str, empty: Sequence[str], correction: KnownCorrection | None
+def _empty_claim_risk(
+    workload: ObjectName,
+    abandoned_claim: str,
+    empty_claims: Sequence[str],
+    correction: KnownCorrection | None,
 ) -> Risk:
-    where = f"on the new, empty claim {empty[0]}" if empty else "without its claim"
+    where = f"on the new, empty claim {empty_claims[0]}" if empty_claims else "without its claim"
     origin = RiskOrigin(
-        name,
-        f"{name} would start {where}",
-        f"its data stays in claim {left}",
-        suspects=tuple(suspects.claim_name(empty[0])) if empty else (),
+        workload,
+        f"{workload} would start {where}",
+        f"its data stays in claim {abandoned_claim}",
+        suspects=tuple(suspects.claim_name(empty_claims[0])) if empty_claims else (),
         about="empty claim",
         facts=correction,
     )

@@ -1,4 +1,8 @@
-"""The rollouts that stop on purpose, or go on only if somebody deletes their pods."""
+"""Detects rollouts that stop on purpose, or that go on only if somebody deletes their pods.
+
+A rollout is "held" by `spec.paused`, by a StatefulSet's partition, or by a step of a canary
+rollout. Nothing is broken then, but the user should know that some pods keep the old template.
+"""
 
 from collections.abc import Iterator
 
@@ -10,16 +14,18 @@ from kschedx.changes.verdicts.risk import ChangeOutcome, Risk, RiskCode
 
 
 def detect(change: ChangeResult) -> Iterator[Risk]:
-    """Yield those that a pause, a partition or a step holds, and those with OnDelete."""
-    for each in change.rollouts:
-        owner = each.worst.owner
-        if each.outcome is RolloutOutcome.HELD:
-            pods = f"{each.run.updated} of {format_count(each.run.wanted, 'pod')}"
-            clause = f"{each.subject} would be held after {pods}"
+    """Yield a risk for each rollout that is held, and for each with the strategy OnDelete."""
+    for rollout in change.rollouts:
+        owner = rollout.worst.owner
+        if rollout.outcome is RolloutOutcome.HELD:
+            clause = (
+                f"{rollout.subject} would be held after "
+                f"{rollout.run.updated} of {format_count(rollout.run.wanted, 'pod')}"
+            )
             summary = change.summaries[owner]
-            risk = Risk(RiskCode.HELD, each.name, clause, summary.reason, part=owner)
+            risk = Risk(RiskCode.HELD, rollout.name, clause, summary.reason, part=owner)
             yield replace(risk, shared_cause=summary.cause)
-        elif each.outcome is RolloutOutcome.COMPLETES and each.needs_deletions:
-            clause = f"{each.subject} completes only if somebody deletes the old pods one by one"
-            risk = Risk(RiskCode.HELD, each.name, clause, "its strategy is OnDelete", part=owner)
+        elif rollout.outcome is RolloutOutcome.COMPLETES and rollout.needs_deletions:
+            clause = f"{rollout.subject} completes only if somebody deletes the old pods one by one"
+            risk = Risk(RiskCode.HELD, rollout.name, clause, "its strategy is OnDelete", part=owner)
             yield replace(risk, outcome=ChangeOutcome.COMPLETES)

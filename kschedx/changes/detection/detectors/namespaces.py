@@ -1,4 +1,10 @@
-"""The namespaces that a change deletes, with all that they hold."""
+"""Detects the namespaces that a change deletes, and says what is deleted with them.
+
+A namespace that Helm, a GitOps tool or `kubectl apply --prune` deletes is a risk of data loss,
+because no command names it and it may hold objects that no manifest restores. After an explicit
+`kubectl delete namespace`, only the workloads and claims inside are risks, but the answer still
+names the namespace first.
+"""
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
@@ -22,10 +28,11 @@ from kschedx.replay.apiserver.write import Write
 
 
 def detect(change: ChangeResult) -> Iterator[Risk]:
-    """Yield the namespaces that go although no command names them."""
+    """Yield a risk for each namespace that is deleted although no command names it."""
     why = "the manifests no longer have it"
     how: NamespaceDeletion = "dropped"
-    yield from _unnamed(change.options.writes, why, how, change.before)
+    # These writes come from applying manifests, and not from the commands of a script.
+    yield from _namespace_risks(change.options.writes, why, how, change.before)
     for command in change.commands:
         is_helm = (command.end.whole or command.end.command).program == "helm"
         if is_helm and command.prunes:
@@ -38,12 +45,12 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
             why = "the manifests lack it, and --prune selects it"
             how = "pruned"
         else:
-            continue
-        for risk in _unnamed(command.end.writes, why, how, change.before, may_keep=is_helm):
+            continue  # a command such as kubectl delete names what it deletes
+        for risk in _namespace_risks(command.end.writes, why, how, change.before, may_keep=is_helm):
             yield replace(risk, line=command.line)
 
 
-def _unnamed(
+def _namespace_risks(
     writes: Sequence[Write],
     why: str,
     how: NamespaceDeletion,
@@ -51,15 +58,20 @@ def _unnamed(
     *,
     may_keep: bool = True,
 ) -> Iterator[Risk]:
-    """Yield a risk for each namespace. With `may_keep`, an annotation could stop the tool."""
-    names = _deleted(writes, before)
+    """Yield a risk for each namespace that `writes` delete.
+
+    `why` is the reason in words for the user, and `how` is the same reason as a code for the fix.
+    `may_keep` says that the tool obeys an annotation that keeps an object, as Helm does.
+    """
+    names = _deleted_namespaces(writes, before)
     for name in names:
         stored = before.get(Namespace, name.name)
-        is_whole = before.assumed_nodes or (stored and before.has_all_fields(stored))
-        is_certain = bool(is_whole) or not may_keep
+        # A saved snapshot lacks those annotations. Without a cluster, the manifests show them.
+        knows_annotations = before.assumed_nodes or (stored and before.has_all_fields(stored))
+        is_certain = bool(knows_annotations) or not may_keep
         origin = RiskOrigin(
             name,
-            _clause([name], before, is_certain=is_certain),
+            _describe_deletion([name], before, is_certain=is_certain),
             why if is_certain else f"{why}, and it is not known whether an annotation keeps it",
             facts=LostNamespaces(names, how),
             about=RiskCode.DATA_LOSS,
@@ -68,65 +80,85 @@ def _unnamed(
 
 
 def is_namespace_loss(issue: Issue) -> bool:
-    """Return whether it is a risk of this detector."""
+    """Return whether the issue is the risk that a namespace is deleted."""
     kinds = {name.kind for name in issue.objects}
     return issue.code is RiskCode.DATA_LOSS and kinds == {Namespace.kind_name}
 
 
 def under_namespaces(issues: Sequence[Issue], change: ChangeResult) -> Iterator[Issue]:
-    """Let the verdict on what goes with a namespace begin with that namespace.
+    """Yield all issues, and mark the deletions that are part of the deletion of a namespace.
 
-    One that a command names is no risk of its own: whoever accepts its contents has accepted it.
+    The `part_of` of such a risk is set to a clause on the namespace, with which the verdict then
+    begins. A namespace that a command names needs no risk of its own, because a user who accepts
+    the loss of its contents has accepted its deletion.
     """
-    names = _deleted(change.writes, change.before)
-    gone = {each.name for each in names}
-    clause = _clause(names, change.before) if names else ""
+    names = _deleted_namespaces(change.writes, change.before)
+    deleted = {name.name for name in names}
+    clause = _describe_deletion(names, change.before) if names else ""
     for issue in issues:
-        is_deletion = bool(gone) and issue.code in (RiskCode.DATA_LOSS, RiskCode.REMOVED)
-        is_inside = is_deletion and any(name.namespace in gone for name in issue.objects)
-        yield replace(issue, part_of=clause) if is_inside and isinstance(issue, Risk) else issue
+        is_deletion = bool(deleted) and issue.code in (RiskCode.DATA_LOSS, RiskCode.REMOVED)
+        is_in_namespace = is_deletion and any(name.namespace in deleted for name in issue.objects)
+        if is_in_namespace and isinstance(issue, Risk):
+            yield replace(issue, part_of=clause)
+        else:
+            yield issue
 
 
 def namespace_notes(change: ChangeResult) -> Iterator[str]:
     """Yield a note on the deleted namespaces, unless the verdict or a risk names them."""
-    said = {name for risk in change.assessment.risks for name in risk.objects}
-    names = [name for name in _deleted(change.writes, change.before) if name not in said]
-    if names and not change.assessment.names_larger_deletion:
-        yield _clause(names, change.before)
+    reported = {name for risk in change.assessment.risks for name in risk.objects}
+    deleted = _deleted_namespaces(change.writes, change.before)
+    unreported = [name for name in deleted if name not in reported]
+    if unreported and not change.assessment.names_larger_deletion:
+        yield _describe_deletion(unreported, change.before)
 
 
-def _deleted(writes: Sequence[Write], before: Snapshot) -> list[ObjectName]:
-    """Return the deleted namespaces, without those that the change itself has created."""
-    items = (w.old for w in writes if isinstance(w.old, Namespace) and w.is_deletion)
-    old = (e for e in items if before.get(Namespace, e.name) or not before.read(Namespace))
-    return sorted({ObjectName.of(each) for each in old if not each.metadata.deletion_timestamp})
+def _deleted_namespaces(writes: Sequence[Write], before: Snapshot) -> list[ObjectName]:
+    """Return the sorted names of the namespaces that `writes` delete.
+
+    Leave out those that the change itself has created, and those that are terminating already.
+    """
+    names: set[ObjectName] = set()
+    for write in writes:
+        namespace = write.old
+        if not (isinstance(namespace, Namespace) and write.is_deletion):
+            continue
+        may_have_existed = before.get(Namespace, namespace.name) or not before.read(Namespace)
+        if may_have_existed and not namespace.metadata.deletion_timestamp:
+            names.add(ObjectName.of(namespace))
+    return sorted(names)
 
 
 def describe_namespaces(names: Sequence[ObjectName]) -> str:
-    """Return the names with their noun."""
+    """Return the namespaces as a phrase for a sentence. A long list is shortened."""
     return join_few_names(list(map(str, names)))
 
 
-def _clause(names: Sequence[ObjectName], before: Snapshot, *, is_certain: bool = True) -> str:
-    """Return what goes. No input has all kinds, so the list is never complete."""
-    counts = Counter(noun for name in names for noun in _contents(name.name, before))
-    known = [format_count(count, noun) for noun, count in counts.items()]
-    rest = f"{'all else' if known else 'everything'} in {'them' if names[1:] else 'it'}"
+def _describe_deletion(
+    names: Sequence[ObjectName], before: Snapshot, *, is_certain: bool = True
+) -> str:
+    """Return a clause that says that these namespaces are deleted, and counts their contents."""
+    counts = Counter(noun for name in names for noun in _nouns_of_contents(name.name, before))
+    counted = [format_count(count, noun) for noun, count in counts.items()]
+    pronoun = "them" if len(names) > 1 else "it"
+    # No input has all kinds of objects, so the list is never complete.
+    rest = f"{'all else' if counted else 'everything'} in {pronoun}"
     verb = certainty_verb(is_certain=is_certain)
-    return f"{describe_namespaces(names)} {verb} be deleted, with {join_all([*known, rest])}"
+    return f"{describe_namespaces(names)} {verb} be deleted, with {join_all([*counted, rest])}"
 
 
-def _contents(namespace: str, cluster: Snapshot) -> Iterator[str]:
+def _nouns_of_contents(namespace: str, cluster: Snapshot) -> Iterator[str]:
     """Yield a noun for each object in a namespace that is worth counting."""
     kinds: tuple[type[Object], ...] = (*APPLIED, CronJob)
     for kind in kinds:
         yield from (kind.kind_name for _ in cluster.in_namespace(kind, namespace))
-    if not cluster.assumed_nodes:  # the pods of an assumed cluster are made up
+    # Without a real cluster, pods are made up, and so are the claims that no manifest has.
+    if not cluster.assumed_nodes:
         yield from ("pod" for _ in cluster.in_namespace(Pod, namespace))
     for key in cluster.in_namespace(PersistentVolumeClaim, namespace):
-        # So are its claims, unless a manifest has them.
         if not cluster.assumed_nodes or (PersistentVolumeClaim, key) in cluster.sources:
             yield "claim"
-    for kind_name, its_namespace, _ in sorted(cluster.unread_objects):
-        if its_namespace == namespace and kind_name in CONFIG_KINDS:
+    # A dump may have ConfigMaps and Secrets, which kschedx has no types for.
+    for kind_name, object_namespace, _ in sorted(cluster.unread_objects):
+        if object_namespace == namespace and kind_name in CONFIG_KINDS:
             yield kind_name

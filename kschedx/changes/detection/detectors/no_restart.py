@@ -1,4 +1,9 @@
-"""The pods that keep running but would not be replaced, and the next runs of CronJobs."""
+"""Detects pods that keep running after a change, but whose replacement would not start.
+
+For example, a change deletes a Secret that a Deployment mounts. Nothing happens until a pod is
+evicted or restarted, and then the new pod cannot start. The next run of a CronJob is tested in the
+same way. `ChangeResult` does these tests, and this module turns their failures into risks.
+"""
 
 from collections.abc import Iterator, Mapping
 from typing import Final
@@ -17,82 +22,98 @@ from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.replay.simulate.effect import Effect
 
 _MAX_EXPLAINED: Final = 3
+"""The number of failures whose cause is looked for even if that takes a replay of the scheduler."""
 
 
 def detect(change: ChangeResult) -> Iterator[Risk]:
-    """Yield the workloads and CronJobs whose next pod fails, and did not before the change."""
+    """Yield a risk for each workload or CronJob whose next pod would not run after the change."""
     if change.restarts is None:
         return
     yield from _failing_restarts(change, change.restarts.failing)
     yield from _failing_replacements(change)
-    yield from _failing_runs(change)
+    yield from _failing_cron_job_runs(change)
     if change.options.as_it_stands:
-        yield from _refused_already(change)
+        yield from _refused_next_pods(change)
 
 
 def _failing_restarts(change: ChangeResult, failing: Mapping[Owner, Restart]) -> Iterator[Risk]:
-    """Yield a risk for each workload, unless it lacks pods already."""
-    stuck = {each.worst.owner for each in change.rollouts if not each.worst.succeeds}
+    """Yield a risk for each workload in `failing`, the most important first.
+
+    Leave out a workload that is stuck or lacks pods already, which is a worse risk.
+    """
+    stuck = {rollout.worst.owner for rollout in change.rollouts if not rollout.worst.succeeds}
     effects = (change.worst.result.reader.effect(owner) for owner in failing if owner not in stuck)
-    whole = [each for each in effects if each.after.min >= each.expected]
-    weights = {each.owner: weight_of([failing[each.owner].old]) for each in whole}
-    for place, effect in enumerate(sorted(whole, key=lambda e: weights[e.owner], reverse=True)):
+    with_all_pods = [effect for effect in effects if effect.after.min >= effect.expected]
+    weights = {effect.owner: weight_of([failing[effect.owner].old]) for effect in with_all_pods}
+    ranked = sorted(with_all_pods, key=lambda effect: weights[effect.owner], reverse=True)
+    for rank, effect in enumerate(ranked):
         restart = failing[effect.owner]
-        is_affordable = restart.refusal or restart.lack or place < _MAX_EXPLAINED
+        # A refusal, or an obstacle to the start such as a missing Secret, is known already.
+        is_affordable = restart.refusal or restart.lack or rank < _MAX_EXPLAINED
         why = restart.why() if change.options.explains and is_affordable else Summary()
-        yield _cannot_replace(effect, why, weights[effect.owner])
+        yield _no_restart_risk(effect, why, weights[effect.owner])
 
 
 def _failing_replacements(change: ChangeResult) -> Iterator[Risk]:
-    """Yield the workloads with OnDelete that could not replace all their pods in turn."""
+    """Yield a risk for each workload with OnDelete that could not replace all its pods in turn."""
     replacements = change.replacements
     for owner in replacements.failing:
         effect = change.worst.result.reader.effect(owner)
         why = replacements.why(owner) if change.options.explains else Summary()
         weight = weight_of(change.world.store.pods_of_workload(owner))
-        yield _cannot_replace(effect, why, weight, replacements.replaced_pods(owner))
+        yield _no_restart_risk(effect, why, weight, replacements.replaced_pods(owner))
 
 
-def _cannot_replace(
+def _no_restart_risk(
     effect: Effect, why: Summary, weight: tuple[int, ...], replaced_pods: int = 0
 ) -> Risk:
-    clause = f"{effect.workload} keeps running, but could not replace a pod afterwards"
+    """Return the risk for one workload, which can replace only `replaced_pods` of its pods.
+
+    `weight` sorts the risks, with the greater weight first.
+    """
     if replaced_pods:
-        pods = f"{replaced_pods} of its {effect.wanted} pods"
-        clause = f"{effect.workload} keeps running, but could replace only {pods} afterwards"
+        clause = (
+            f"{effect.workload} keeps running, but could replace only "
+            f"{replaced_pods} of its {effect.wanted} pods afterwards"
+        )
+    else:
+        clause = f"{effect.workload} keeps running, but could not replace a pod afterwards"
     risk = Risk(RiskCode.NO_RESTART, effect.workload, clause, why.reason, rows=why.rows)
     return replace(
         risk, effect=effect, note="cannot restart", weight=weight, shared_cause=why.shared_cause
     )
 
 
-def _failing_runs(change: ChangeResult) -> Iterator[Risk]:
-    """Yield the CronJobs whose next run would not start because of the change."""
+def _failing_cron_job_runs(change: ChangeResult) -> Iterator[Risk]:
+    """Yield a risk for each CronJob whose next run would not start because of the change."""
     failing = change.next_runs.failing if change.next_runs else {}
-    for place, (name, run) in enumerate(failing.items()):
-        is_affordable = run.job_refusal or run.refusal or run.lack or place < _MAX_EXPLAINED
+    for position, (name, run) in enumerate(failing.items()):
+        is_affordable = run.job_refusal or run.refusal or run.lack or position < _MAX_EXPLAINED
         why = run.why() if change.options.explains and is_affordable else Summary()
         clause = f"the next Job of {name} could not start"
         risk = Risk(RiskCode.NO_RESTART, name, clause, why.reason, rows=why.rows, weight=(0, 0))
         yield replace(risk, shared_cause=why.shared_cause)
 
 
-def _refused_already(change: ChangeResult) -> Iterator[Risk]:
-    """Yield unchanged workloads that have all their pods, but would get no other."""
+def _refused_next_pods(change: ChangeResult) -> Iterator[Risk]:
+    """Yield a risk for each unchanged, running workload whose next pod would be refused.
+
+    The change is not to blame. `check` reports this as a problem of the manifest as it stands.
+    """
     plane = change.plane
     admission = Admission(change.world.snapshot, plane.server)
-    refused = {
-        of.object
-        for topic, of in (*change.refusals, *change.obstacles)
+    already_reported = {
+        origin.object
+        for topic, origin in (*change.refusals, *change.obstacles)
         if topic is RiskTopic.POD_REFUSED
     }
     for target in change.targets:
         name = target.shown
         is_running = target.change == SAME and target.pods_in(change.world)
-        if target.rollable is None or not is_running or name in refused:
+        if target.rollable is None or not is_running or name in already_reported:
             continue
         refusals = plane.refusals.of(target.item, admission, target.owner)
-        if refusal := next((each for each in refusals if each.is_certain), None):
+        if refusal := next((candidate for candidate in refusals if candidate.is_certain), None):
             origin = RiskOrigin(
                 name,
                 f"the API server would refuse the next pod of {name}",

@@ -1,7 +1,9 @@
-"""Finds workloads that run after this change, but whose next rollout would get stuck.
+"""Detects workloads that run after this change, but whose next rollout would get stuck.
 
-If the rollout gets stuck even with no other workloads on the nodes, it can never complete. If it
-lacks capacity only because of other workloads, it is reported as at risk.
+For example, a Deployment with `maxUnavailable: 0` needs room for one more pod before an old pod may
+stop, and a new anti-affinity or a lower quota takes that room away. If the rollout gets stuck even
+with no other workloads on the nodes, it can never complete. If it lacks room only because of other
+workloads, it is reported as at risk. A `Target` is a workload that the change writes.
 """
 
 from collections.abc import Iterator
@@ -43,152 +45,183 @@ from kschedx.replay.simulate.rollout import Rollout
 from kschedx.replay.simulate.run import Result
 from kschedx.replay.simulate.world import World
 
-_SURGE: Final = Row(Label.STRATEGY, "a rollout starts a new pod before it stops an old one")
+_SURGE_ROW: Final = Row(Label.STRATEGY, "a rollout starts a new pod before it stops an old one")
 
 
 def detect(change: ChangeResult) -> Iterator[Issue]:
-    """Yield the workloads that lack room for a rollout, if they or their quotas are written."""
-    found = list(_of_written_workloads(change))
-    yield from found
-    reported = {name for each in found for name in each.objects}
-    for target in _under_changed_quotas(change):
+    """Yield the issues with next rollouts, of written workloads and of those under a new quota."""
+    issues = list(_check_written_workloads(change))
+    yield from issues
+    reported = {name for issue in issues for name in issue.objects}
+    for target in _workloads_under_changed_quotas(change):
         if target.shown not in reported:
-            yield from _stopped_by_quota(change, target)
+            yield from _check_against_quotas(change, target)
 
 
-def _of_written_workloads(change: ChangeResult) -> Iterator[Issue]:
+def _check_written_workloads(change: ChangeResult) -> Iterator[Issue]:
+    """Test the next rollout of each written workload that needs room for an extra pod."""
     for target in change.targets:
         item = target.rollable
-        is_pending = target.shown in change.rollouts_to_come
-        start = change.worst.result if is_pending else change.placed
-        if (
-            item is not None
-            and item.needs_spare_capacity
-            and not target.why_not_simulated
-            and _is_affected(change, target, item)
-            and target.shown not in change.lacking_pods
-            and not (target.scaling and target.scaling.is_idle)  # it can roll out without pods
-            and (is_pending or all(live.node for live in target.pods_in(start.world)))
-            and not change.rollouts_to_come.get(target.shown)
-        ):
-            yield from _next_rollout(change, target, item, start)
+        # The rollout of an applied manifest is not part of the simulation, and is still to come.
+        has_rollout_to_come = target.shown in change.rollouts_to_come
+        start = change.worst.result if has_rollout_to_come else change.placed
+        if item is None or not item.needs_spare_capacity or target.why_not_simulated:
+            continue
+        if not _is_affected(change, target, item) or target.shown in change.lacking_pods:
+            continue
+        if target.scaling and target.scaling.is_idle:  # it can roll out while it has no pods
+            continue
+        if not has_rollout_to_come and not all(live.node for live in target.pods_in(start.world)):
+            continue
+        is_proved_to_complete = change.rollouts_to_come.get(target.shown)
+        if not is_proved_to_complete:
+            yield from _check_next_rollout(change, target, item, start)
 
 
 def _is_affected(change: ChangeResult, target: Target, item: Rollable) -> bool:
+    """Return whether the change may be to blame if the workload's next rollout gets stuck."""
     old = as_rollable(target.before)
-    # In a real cluster, a new template must answer for a deadlock, even if the base has it too.
+    # `suspected` counts only without a real cluster. In a real one, a new template must answer for
+    # a deadlock, even if the manifests before the change (`check --base`) have it too.
     is_suspected = target.shown in change.options.suspected and change.before.assumed_nodes
     if strategy_of(item) != strategy_of(old) or is_suspected:
         return True
     if old and not change.options.as_it_stands and differences(old, item) in ((), (RESTARTED,)):
-        return False
+        return False  # the change at most restarts the workload
     return target.change != SAME or _gets_other_additions(change, target)
 
 
-def _next_rollout(
+def _check_next_rollout(
     change: ChangeResult, target: Target, item: Rollable, start: Result
 ) -> Iterator[Issue]:
+    """Yield a risk or a doubt if a restart of the workload would get stuck after the change.
+
+    `item` is the written workload, and `start` is the simulation after which it is restarted.
+    """
     name = target.shown
-    spec = target.template.spec
-    is_pending = target.shown in change.rollouts_to_come
-    if target.dip is not None and isinstance(item, Scalable):  # the next apply lowers them too
+    if target.dip is not None and isinstance(item, Scalable):
+        # Like this apply, the next one lowers the replicas that an autoscaler has set.
         item = item.with_replicas(target.dip)
-    steps = [*([item] if is_pending else []), with_restart_annotation(item)]
+    # The versions to roll out in turn: the written one if that is still to come, then a restart.
+    versions: list[Rollable] = [item] if name in change.rollouts_to_come else []
+    versions.append(with_restart_annotation(item))
+
+    is_simulated = _needs_simulation(change, target, item)
+    if is_simulated:
+        next_rollout = RolloutResult.assess_alone(
+            Rollout(change.plane, start.snapshot, versions), change.detect
+        )
+        gets_stuck = next_rollout.outcome.finding and not next_rollout.needs_recovery
+        obstacle = _summarize_rollout(next_rollout) if gets_stuck else None
+    else:  # a test of one extra pod gives the same answer faster
+        obstacle = _why_no_extra_pod(start.world, change.plane.scheduler, target)
+    if obstacle is None or _was_stuck(change, target):
+        return
+    if why := _why_new_node_is_unknown(start.world, target):
+        origin = _build_origin(name, f"the next rollout of {name} is not checked", Summary(why))
+        yield Doubt.of(origin, is_about_outcome=False)
+        return
+
+    # Only an apply of manifests keeps the rollout below for the search for fixes. In any other
+    # change, the next rollout is a risk of the simulation itself.
+    is_apply = change.placement is not None
+    # Repeat the rollout without other workloads, to see whether they are the cause.
+    isolated = None
+    if change.options.explains:  # off while a fix is tested, which needs no cause
+        rollout = Rollout(change.plane, _without_other_workloads(start, target.owner), versions)
+        isolated = RolloutResult.assess_alone(
+            rollout, change.detect, undo=is_apply and change.options.undo
+        )
+    if isolated and isolated.outcome is RolloutOutcome.DEADLOCK:
+        topic = RiskTopic.NEVER_ROLLS
+        headline = f"no later rollout of {name} could complete"
+    else:
+        topic = RiskTopic.MAY_STOP
+        headline = f"in today's cluster, the next rollout of {name} would get stuck"
+    if isolated and isolated.outcome.finding:
+        outlook = "A rollout would get stuck even without the other workloads."
+        origin = replace(
+            _build_origin(name, headline, _summarize_rollout(isolated), outlook),
+            facts=AssessedRollout(isolated) if is_apply else None,
+            suspects=isolated.suspects(item),
+            has_assumptions=True,
+        )
+    else:
+        outlook = "Without the other workloads, a rollout would have room too."
+        origin = _build_origin(name, headline, obstacle, outlook)
+        origin = replace(origin, has_assumptions=is_simulated)
+    yield Risk.of(RiskCode.NO_ROLLOUT, topic, origin)
+
+
+def _needs_simulation(change: ChangeResult, target: Target, item: Rollable) -> bool:
+    """Return whether placing a copy of a running pod cannot tell if the next rollout completes."""
+    spec = target.template.spec
     has_claims = spec.resource_claims or any(map(_has_claim, spec.volumes))
     # The rollout of a custom kind may need more than one extra pod, as blue-green does.
     is_custom = BY_TYPE[type(item)].custom and change.options.explains
-    is_simulated = (
-        is_pending
+    return bool(
+        target.shown in change.rollouts_to_come
         or has_claims
         or is_custom
         or _tells_revisions_apart(spec)
         or _gets_other_additions(change, target)
     )
-    if is_simulated:
-        now = RolloutResult.assess_alone(
-            Rollout(change.plane, start.snapshot, steps), change.detect
-        )
-        obstacle = _summary(now) if now.outcome.finding and not now.needs_recovery else None
-    else:  # the same answer without a simulation
-        obstacle = _why_no_extra_pod(start.world, change.plane.scheduler, target)
-    if obstacle is None or _was_stuck(change, target):
-        return
-    if why := _why_new_node_is_unknown(start.world, target):
-        origin = _origin(name, f"the next rollout of {name} is not checked", Summary(why))
-        yield Doubt.of(origin, is_about_outcome=False)
-        return
-    # In any other change, the next rollout is a risk of the simulation itself.
-    is_apply = change.placement is not None
-    alone = None
-    if change.options.explains:  # the trial of a fix needs no cause
-        rollout = Rollout(change.plane, _without_other_workloads(start, target.owner), steps)
-        alone = RolloutResult.assess_alone(
-            rollout, change.detect, undo=is_apply and change.options.undo
-        )
-    never_rolls = alone and alone.outcome is RolloutOutcome.DEADLOCK
-    topic = RiskTopic.NEVER_ROLLS if never_rolls else RiskTopic.MAY_STOP
-    headline = f"in today's cluster, the next rollout of {name} would get stuck"
-    if never_rolls:
-        headline = f"no later rollout of {name} could complete"
-    if alone and alone.outcome.finding:
-        outlook = "A rollout would get stuck even without the other workloads."
-        origin = replace(
-            _origin(name, headline, _summary(alone), outlook),
-            facts=AssessedRollout(alone) if is_apply else None,
-            suspects=alone.suspects(item),
-            has_assumptions=True,
-        )
-    else:
-        outlook = "Without the other workloads, a rollout would have room too."
-        origin = _origin(name, headline, obstacle, outlook)
-        origin = replace(origin, has_assumptions=bool(is_simulated))
-    yield Risk.of(RiskCode.NO_ROLLOUT, topic, origin)
 
 
 def _was_stuck(change: ChangeResult, target: Target) -> bool:
-    """Return whether a rollout would get stuck without the change, and so does not count."""
+    """Return whether a rollout would get stuck without the change too, which is then not to blame.
+
+    Always return False with `as_it_stands`, which asks for such older problems as well.
+    """
     if change.options.as_it_stands or (old := as_rollable(target.before)) is None:
         return False
-    plane = change.plane
-    first = change.world.initial.snapshot
-    return not Rollout(plane, first, [with_restart_annotation(old)]).simulate().succeeds
+    restart = Rollout(change.plane, change.world.initial.snapshot, [with_restart_annotation(old)])
+    return not restart.simulate().succeeds
 
 
-def _under_changed_quotas(change: ChangeResult) -> Iterator[Target]:
-    """Yield the workloads that keep their pods where a quota or a LimitRange changes."""
+def _workloads_under_changed_quotas(change: ChangeResult) -> Iterator[Target]:
+    """Yield the running workloads of the namespaces where a quota or a LimitRange is written."""
     before = change.before
     world = change.placed.world
     if not (change.looks_ahead and world.snapshot.all(ResourceQuota)):
         return
-    namespaces = {
-        item.namespace
-        for kind in (LimitRange, ResourceQuota)
-        for key in before.changed_keys(kind, world.snapshot)
-        if (item := world.snapshot.get(kind, key)) and item != before.get(kind, key)
-    }
-    pods = (live for each in namespaces for live in world.store.pods.in_namespace(each))
+    namespaces: set[str] = set()
+    # A LimitRange sets default requests and limits, which count against the quotas.
+    for kind in (LimitRange, ResourceQuota):
+        for key in before.changed_keys(kind, world.snapshot):
+            written = world.snapshot.get(kind, key)
+            if written and written != before.get(kind, key):
+                namespaces.add(written.namespace)
+    pods = (live for namespace in namespaces for live in world.store.pods.in_namespace(namespace))
     owners = {world.store.workload_of(live) for live in pods if live.ready}
-    for item in filter(None, map(world.store.workloads.get, sorted(filter(None, owners)))):
+    for owner in sorted(filter(None, owners)):
+        item = world.store.workloads.get(owner)
+        if not item:
+            continue
         target = Target.of(item, before.get(type(item), key_of(item)))
-        is_covered = target.shown in change.lacking_pods or target.shown in change.rollouts_to_come
-        if not (is_covered or target.why_not_simulated):
+        is_handled_elsewhere = (
+            target.shown in change.lacking_pods or target.shown in change.rollouts_to_come
+        )
+        if not (is_handled_elsewhere or target.why_not_simulated):
             yield target
 
 
-def _stopped_by_quota(change: ChangeResult, target: Target) -> Iterator[Risk]:
+def _check_against_quotas(change: ChangeResult, target: Target) -> Iterator[Risk]:
     """Yield a risk if a quota stops the next rollout, which would complete without the change."""
     item = target.rollable
     old = as_rollable(target.before)
     start = change.placed
     if item is None or old is None or not _may_exceed_quota(start.world, target, item):
         return
-    restarted = with_restart_annotation(item, "next")  # the change may have restarted it too
+    # The annotation needs a value of its own, as the change may have restarted the workload too.
+    restarted = with_restart_annotation(item, "next")
     rollout = Rollout(change.plane, start.snapshot, [restarted])
     run = rollout.simulate()
     refusal = run.world.refusal_of(target.owner) or _refused_claim(run.world, target)
     if run.succeeds or not isinstance(refusal, QuotaRefusal):
         return
-    if not Rollout(change.plane, change.before, [with_restart_annotation(old)]).simulate().succeeds:
+    without_change = Rollout(change.plane, change.before, [with_restart_annotation(old)])
+    if not without_change.simulate().succeeds:
         return
     is_for_surge = item.needs_spare_capacity and refusal.resource != REPLICA_SETS
     quota = ObjectName(ResourceQuota.kind_name, item.namespace, refusal.name)
@@ -196,13 +229,14 @@ def _stopped_by_quota(change: ChangeResult, target: Target) -> Iterator[Risk]:
         target.shown,
         f"the next rollout of {target.shown} would get stuck",
         refusal_reason(refusal),
-        (*refusal_rows(refusal), *([_SURGE] if is_for_surge else [])),
+        (*refusal_rows(refusal), *([_SURGE_ROW] if is_for_surge else [])),
         "Its pods keep running.",
         suspects=(SuspectField(("spec", "hard", refusal.resource), object=quota),),
         about=NEXT_ROLLOUT,
         refusal=refusal,
     )
-    if change.placement is not None and change.options.explains:
+    is_apply = change.placement is not None
+    if is_apply and change.options.explains:
         origin = replace(
             origin, facts=AssessedRollout(RolloutResult.assess_alone(rollout, change.detect))
         )
@@ -210,69 +244,85 @@ def _stopped_by_quota(change: ChangeResult, target: Target) -> Iterator[Risk]:
 
 
 def _refused_claim(world: World, target: Target) -> QuotaRefusal | None:
-    """Return the quota that keeps a pod of the workload from its ephemeral volume, if one does."""
-    waiting = (live.pod for live in target.pods_in(world) if not live.node)
-    found = (
-        refusal for pod in waiting for refusal in ephemeral_claim_refusals(pod, world.snapshot)
+    """Return a quota's refusal of the claim for a pod's ephemeral volume; None if there is none."""
+    pending_pods = (live.pod for live in target.pods_in(world) if not live.node)
+    refusals = (
+        refusal for pod in pending_pods for refusal in ephemeral_claim_refusals(pod, world.snapshot)
     )
-    return next(found, None)
+    return next(refusals, None)
 
 
 def _may_exceed_quota(world: World, target: Target, item: Rollable) -> bool:
-    """Return False if no simulation is needed to tell that the quotas allow a rollout."""
+    """Return whether a quota may stop a rollout. False saves the simulation of the rollout."""
     quotas = world.snapshot.in_namespace(ResourceQuota, item.namespace).values()
+    # A rollout may create a ReplicaSet, and claims for ephemeral volumes. Quotas count those too.
     if any(REPLICA_SETS in quota.spec.hard for quota in quotas):
         return True
-    new = world.cluster.view(world.admission.next_pod_of(item))
-    if any(volume.ephemeral for volume in new.pod.spec.volumes):
+    new_pod = world.cluster.view(world.admission.next_pod_of(item))
+    if any(volume.ephemeral for volume in new_pod.pod.spec.volumes):
         return True
     pods = [live.view for live in target.pods_in(world)]
-    is_resized = any((pod.requests, pod.limits) != (new.requests, new.limits) for pod in pods)
+    is_resized = any(
+        (pod.requests, pod.limits) != (new_pod.requests, new_pod.limits) for pod in pods
+    )
     if is_resized or BY_TYPE[type(item)].custom:  # room for the first new pod may not be enough
-        return world.admission.quota_refusal(new, beside=len(pods)) is not None
-    return item.needs_spare_capacity and world.admission.quota_refusal(new) is not None
+        return world.admission.quota_refusal(new_pod, beside=len(pods)) is not None
+    return item.needs_spare_capacity and world.admission.quota_refusal(new_pod) is not None
 
 
-def _origin(name: ObjectName, headline: str, why: Summary, outlook: str = "") -> RiskOrigin:
+def _build_origin(name: ObjectName, headline: str, why: Summary, outlook: str = "") -> RiskOrigin:
+    """Return the description of an issue with a next rollout, which blames the strategy fields."""
     has_strategy = any(row.label is Label.STRATEGY for row in why.rows)
-    rows = why.rows if has_strategy else (*why.rows, _SURGE)
+    rows = why.rows if has_strategy else (*why.rows, _SURGE_ROW)
     outlook = f"Its pods can run. {outlook}".strip()
     return RiskOrigin(
         name, headline, why.cause, rows, outlook, suspects=STRATEGY, about=NEXT_ROLLOUT
     )
 
 
-def _summary(rollout: RolloutResult) -> Summary:
-    step = Row(Label.WHY, rollout.worst.reason, is_detail=True)
-    return Summary(rollout.cause, (*rollout.rows, step))
+def _summarize_rollout(rollout: RolloutResult) -> Summary:
+    """Return why a simulated rollout gets stuck."""
+    detail = Row(Label.WHY, rollout.worst.reason, is_detail=True)
+    return Summary(rollout.cause, (*rollout.rows, detail))
 
 
 def _gets_other_additions(change: ChangeResult, target: Target) -> bool:
-    """Return whether the other manifests, such as a Namespace, change what a new pod gets."""
+    """Return whether the change alters what admission adds to a new pod of the workload.
+
+    Another manifest can do that, such as a Namespace with a label that turns on a sidecar.
+    """
     server = change.plane.server
-    clusters = (change.before, change.world.snapshot)
-    before, after = (next_pod_of(target.item, Admission(each, server)) for each in clusters)
-    return bool(additions_of(after)) and before.spec != after.spec
+    pod_before = next_pod_of(target.item, Admission(change.before, server))
+    pod_after = next_pod_of(target.item, Admission(change.world.snapshot, server))
+    return bool(additions_of(pod_after)) and pod_before.spec != pod_after.spec
 
 
 def _tells_revisions_apart(spec: PodSpec) -> bool:
-    """Return whether a rule may count only the pods of one revision. A copy has the old one."""
-    sides = (spec.affinity.pod_affinity, spec.affinity.pod_anti_affinity) if spec.affinity else ()
-    terms = [term for side in sides if side for term in side.required]
-    keys = [term.match_label_keys or term.mismatch_label_keys for term in terms]
-    return any(keys) or any(each.match_label_keys for each in spec.topology_spread_constraints)
+    """Return whether an affinity or a spread constraint may count only the pods of one revision.
+
+    `matchLabelKeys: [pod-template-hash]` does so. A copy of a running pod has the old hash, and so
+    would not be placed like a new pod.
+    """
+    affinity = spec.affinity
+    rule_sets = (affinity.pod_affinity, affinity.pod_anti_affinity) if affinity else ()
+    terms = [term for rules in rule_sets if rules for term in rules.required]
+    if any(term.match_label_keys or term.mismatch_label_keys for term in terms):
+        return True
+    return any(constraint.match_label_keys for constraint in spec.topology_spread_constraints)
 
 
 def _has_claim(volume: Volume) -> bool:
     return volume.persistent_volume_claim is not None or volume.ephemeral is not None
 
 
-def _extra_pod(world: World, target: Target) -> Iterator[PodView]:
-    """Yield one additional pod like the workload's existing pods, or nothing if it has none."""
-    for live in target.pods_in(world)[:1]:
-        pod = replacement_of(live.pod, world.snapshot)
-        metadata = replace(pod.metadata, name=f"{pod.name}-next", uid="next")
-        yield world.cluster.view(replace(pod, metadata=metadata))
+def _extra_pod(world: World, target: Target) -> PodView | None:
+    """Return one additional pod like the workload's existing pods, or None if it has no pods."""
+    pods = target.pods_in(world)
+    if not pods:
+        return None
+    pod = replacement_of(pods[0].pod, world.snapshot)
+    metadata = replace(pod.metadata, name=f"{pod.name}-next", uid="next")
+    return world.cluster.view(replace(pod, metadata=metadata))
 
 
 def _why_new_node_is_unknown(world: World, target: Target) -> str:
@@ -280,31 +330,34 @@ def _why_new_node_is_unknown(world: World, target: Target) -> str:
 
     Return "" if there is no such doubt.
     """
-    created = (
-        view for view in _extra_pod(world, target) if world.admission.quota_refusal(view) is None
-    )
-    return next((why_scale_up_is_unknown(world, view) for view in created), "")
+    extra_pod = _extra_pod(world, target)
+    # No node helps a pod that a quota refuses.
+    if extra_pod is None or world.admission.quota_refusal(extra_pod) is not None:
+        return ""
+    return why_scale_up_is_unknown(world, extra_pod)
 
 
 def _why_no_extra_pod(world: World, scheduler: Scheduler, target: Target) -> Summary | None:
-    """Return why one more pod of the workload would not run, or None if it would run.
+    """Return why one more pod of the workload would be refused by a quota, or get no node.
 
-    Either the pod cannot be created, or it gets no node.
+    Return None if the pod would run, if the workload has no pod to copy, or if its pods are for
+    another scheduler.
     """
-    for view in _extra_pod(world, target):
-        refusal = world.admission.quota_refusal(view)
-        if refusal is not None:
-            return Summary(refusal_reason(refusal), tuple(refusal_rows(refusal)))
-        if scheduler.serves(view):
-            node = find_fitting_node(view, world.cluster, scheduler)
-            new_node = None if node else scale_up_in(world, view.pod)
-            if node or (new_node is not None and new_node.adds):
-                return None
-            evidence = replace(
-                evidence_without_autoscaler(scheduler, view.pod, world.cluster), planned=True
-            )
-            return pending_summary(with_autoscaler(evidence, world), "one more pod")
-    return None
+    extra_pod = _extra_pod(world, target)
+    if extra_pod is None:
+        return None
+    refusal = world.admission.quota_refusal(extra_pod)
+    if refusal is not None:
+        return Summary(refusal_reason(refusal), tuple(refusal_rows(refusal)))
+    if not scheduler.serves(extra_pod) or find_fitting_node(extra_pod, world.cluster, scheduler):
+        return None
+    scale_up = scale_up_in(world, extra_pod.pod)
+    if scale_up is not None and scale_up.adds:
+        return None
+    evidence = replace(
+        evidence_without_autoscaler(scheduler, extra_pod.pod, world.cluster), planned=True
+    )
+    return pending_summary(with_autoscaler(evidence, world), "one more pod")
 
 
 def _without_other_workloads(start: Result, owner: Owner) -> Snapshot:
@@ -312,18 +365,16 @@ def _without_other_workloads(start: Result, owner: Owner) -> Snapshot:
     world = start.world
     after = start.snapshot
     owners = set(world.store.with_replica_sets(owner))
-    workloads: dict[type[Object], dict[str, Object]] = {
-        kind: {
+    workloads: dict[type[Object], dict[str, Object]] = {}
+    for kind in WORKLOADS:
+        workloads[kind] = {
             key: item
             for key, item in after.all(kind).items()
             if kind.one_per_node or Owner.of(item) in owners
         }
-        for kind in WORKLOADS
-    }
-    pods: dict[str, Object] = {
-        key_of(pod): pod
-        for key, pod in after.all(Pod).items()
-        if (by := world.store.pods[key].owner) is not None
-        and (by in owners or by.kind in ONE_PER_NODE)
-    }
+    pods: dict[str, Object] = {}
+    for key, pod in after.all(Pod).items():
+        controller = world.store.pods[key].owner
+        if controller is not None and (controller in owners or controller.kind in ONE_PER_NODE):
+            pods[key_of(pod)] = pod
     return replace(after, objects={**after.objects, **workloads, Pod: pods})

@@ -1,4 +1,8 @@
-"""The pods that fit no other node if their node is lost."""
+"""Detects written workloads whose pods would fit on no other node if their node were lost.
+
+This is the test of `check --node-loss`. Starting from the cluster after the change, it simulates
+the failure of each node in turn, and counts the replacement pods that stay Pending.
+"""
 
 from collections.abc import Iterator, Mapping
 
@@ -22,56 +26,62 @@ class _Loss(Record):
 
     node: str
     pods: int
+    """The number of the workload's pods that are lost with the node."""
     unplaced: int
     """The number of lost pods whose replacement gets no node."""
 
 
 def detect(change: ChangeResult) -> Iterator[Risk]:
-    """Yield each workload with the node whose failure leaves most of its pods Pending."""
+    """Yield a risk for each workload that cannot lose a node. The risk names the worst node."""
     if not change.options.node_loss:
         return
-    by_pod = {live.key: t for t in change.targets for live in t.pods_in(change.world)}
-    by_workload: dict[ObjectName, list[_Loss]] = {}
+    target_by_pod = {
+        live.key: target for target in change.targets for live in target.pods_in(change.world)
+    }
+    losses_by_workload: dict[ObjectName, list[_Loss]] = {}
     for node in sorted(change.world.cluster.nodes):
-        for name, loss in _losses(change, node, by_pod):
+        for name, loss in _simulate_node_loss(change, node, target_by_pod):
             if loss.unplaced > 0:
-                by_workload.setdefault(name, []).append(loss)
-    for name, losses in by_workload.items():
+                losses_by_workload.setdefault(name, []).append(loss)
+    for name, losses in losses_by_workload.items():
         worst = max(losses, key=lambda loss: loss.unplaced)
         pods = part_of(worst.unplaced, worst.pods, "pod")
         verb = inflect(worst.unplaced, "fits", "fit")
-        others = Row(Label.NODES, f"the loss of any of {len(losses)} nodes leaves pods Pending")
+        nodes_row = Row(Label.NODES, f"the loss of any of {len(losses)} nodes leaves pods Pending")
         origin = RiskOrigin(
             name,
             f"{name} could not replace its pods if {worst.node} were lost",
             f"{pods} there {verb} no other node",
-            (others,) if losses[1:] else (),
+            (nodes_row,) if len(losses) > 1 else (),
             amount=worst.unplaced,
         )
         yield Risk.of(RiskCode.SIDE_EFFECT, RiskTopic.NODE_LOSS, origin)
 
 
-def _losses(
-    change: ChangeResult, node: str, by_pod: Mapping[str, Target]
+def _simulate_node_loss(
+    change: ChangeResult, node: str, target_by_pod: Mapping[str, Target]
 ) -> Iterator[tuple[ObjectName, _Loss]]:
     """Simulate the loss of the node, and yield its effect on each workload of the manifests.
 
-    Bare pods and DaemonSets are left out, because their pods do not move to another node.
+    `target_by_pod` maps the key of a pod to its workload in the manifests. Bare pods and
+    DaemonSets are left out, because their pods do not move to another node.
     """
-    targets = (by_pod.get(pod.key) for pod in change.world.cluster.nodes[node].pods)
-    on_node = {
+    targets = (target_by_pod.get(pod.key) for pod in change.world.cluster.nodes[node].pods)
+    targets_on_node = {
         target.shown: target
         for target in filter(None, targets)
         if target.workload and not (target.workload.one_per_node or target.why_not_simulated)
     }
-    if not on_node:
+    if not targets_on_node:
         return
+    # The taint out-of-service removes the pods and frees their disks, so they can move.
     failure = FailNodes((node,), out_of_service=True)
     result = run(change.plane, change.worst.result.snapshot, Change((failure, Settle())))
     world = result.world
-    for subject, target in on_node.items():
+    for name, target in targets_on_node.items():
         effect = result.reader.effect(target.owner)
         waiting = (live for live in active_pods_of(target.owner, world.store) if not live.node)
-        unknown = sum(not world.scheduler.serves(live.view) for live in waiting)
+        # Pods of a scheduler that is not simulated stay Pending here, but may fit in reality.
+        undecided = sum(not world.scheduler.serves(live.view) for live in waiting)
         lost = effect.evicted.max
-        yield subject, _Loss(node, lost, min(effect.unplaced - unknown, lost))
+        yield name, _Loss(node, lost, min(effect.unplaced - undecided, lost))

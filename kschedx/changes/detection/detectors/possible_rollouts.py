@@ -1,4 +1,10 @@
-"""The rollouts that a write may start through what the input lacks, such as env or a Secret."""
+"""Detects harm from rollouts that a change may start, although the input does not show one.
+
+A saved snapshot has no environment variables and no data of Secrets. So a manifest that looks
+unchanged may still change `env`, and a written Secret may make Reloader restart the workloads that
+use it. This module simulates a restart of each such workload, and reports its harm as something
+that "may" happen.
+"""
 
 from collections.abc import Iterator
 from typing import Final
@@ -17,35 +23,51 @@ from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.revisions import with_restart_annotation
 from kschedx.replay.simulate.rollout import Rollout
 
-_HIDDEN_FIELD: Final = "if the manifest changes a field that the input lacks, such as env"
+_HIDDEN_FIELD_CONDITION: Final = "if the manifest changes a field that the input lacks, such as env"
 
 
 def detect(change: ChangeResult) -> Iterator[Issue]:
-    """Yield the worst that each such rollout would do. A harmless one is no doubt."""
-    conditions = dict.fromkeys(map(Owner.of, change.may_roll_out), _HIDDEN_FIELD)
-    for write in (each for each in change.writes if changes_data(each) is None):
-        condition = f"if the data of {write.name} changes, and Reloader restarts it"
-        conditions |= dict.fromkeys(map(Owner.of, reloaded_by(write, change.before)), condition)
-    rolled = {t.owner for t in change.targets if t.change == CHANGED}
+    """Yield the worst risk and the first doubt of each possible rollout; nothing if it is safe."""
+    conditions = _rollout_conditions(change)
     if not (conditions and change.options.tests_possible_rollouts):
         return
 
+    rolling_anyway = {target.owner for target in change.targets if target.change == CHANGED}
     after = change.worst.result.snapshot
     proof = CapacityProof(change.plane, after)
     for owner, condition in conditions.items():
-        item = None if owner in rolled else change.world.store.workloads.get(owner)
+        if owner in rolling_anyway:
+            continue
+        item = change.world.store.workloads.get(owner)
         if not (isinstance(item, Rollable) and item.desired_pods and item.replaces_pods):
             continue
-        if not (item.paused or (proof.proves(item) and proof.stays_up(item))):
-            rollout = Rollout(change.plane, after, [with_restart_annotation(item)])
-            found = RolloutResult.assess_alone(rollout, change.detect).result.assessment
-            issues: list[Issue] = [_as_possible(risk, condition) for risk in found.risks[:1]]
-            issues += found.doubts[:1]
-            for issue in issues:
-                yield restated(located(issue, ObjectName.of(item)), about=POSSIBLE_ROLLOUT)
+        # The proof is a quick test that saves the simulation of a harmless rollout.
+        if item.paused or (proof.proves(item) and proof.stays_up(item)):
+            continue
+        rollout = Rollout(change.plane, after, [with_restart_annotation(item)])
+        assessment = RolloutResult.assess_alone(rollout, change.detect).result.assessment
+        issues: list[Issue] = []
+        if assessment.risks:
+            issues.append(_as_possible(assessment.risks[0], condition))
+        if assessment.doubts:
+            issues.append(assessment.doubts[0])
+        for issue in issues:
+            yield restated(located(issue, ObjectName.of(item)), about=POSSIBLE_ROLLOUT)
+
+
+def _rollout_conditions(change: ChangeResult) -> dict[Owner, str]:
+    """Return the workloads that may roll out, each with a clause that says in which case."""
+    conditions = dict.fromkeys(map(Owner.of, change.may_roll_out), _HIDDEN_FIELD_CONDITION)
+    for write in change.writes:
+        if changes_data(write) is None:  # a ConfigMap or a Secret whose earlier data is unknown
+            condition = f"if the data of {write.name} changes, and Reloader restarts it"
+            for workload in reloaded_by(write, change.before):
+                conditions[Owner.of(workload)] = condition
+    return conditions
 
 
 def _as_possible(risk: Risk, condition: str) -> Risk:
+    """Return the risk of a simulated restart as one that happens only under `condition`."""
     outcome = ChangeOutcome.COMPLETES  # nothing shows that the rollout starts
     clause = f"{condition}, {risk.clause}"
     return replace(

@@ -1,4 +1,9 @@
-"""The steps that kubectl, Helm or the API server refuses."""
+"""Detects the steps of a change that kubectl, Helm or the API server refuses.
+
+For example, the API server refuses a new selector for a Deployment, and `kubectl drain` refuses a
+node that has a pod without a controller. The simulation has recorded these refusals already, and
+this module turns them into risks.
+"""
 
 from collections.abc import Iterator, Sequence
 
@@ -25,54 +30,88 @@ from kschedx.replay.apiserver.write import Write
 
 
 def detect(change: ChangeResult) -> Iterator[Risk]:
-    """Yield the refused drain, templates, commands and manifests."""
+    """Yield a risk for each refused drain, pod template, command and manifest."""
+    yield from _refused_drain(change)
+    yield from _refused_rollouts(change)
+    yield from _refused_commands(change)
+    yield from _refused_manifests(change)
+
+
+def _refused_drain(change: ChangeResult) -> Iterator[Risk]:
+    """Yield a risk if `kubectl drain` refuses a node for lack of an option, such as --force."""
     drain = change.drain
-    if drain and (blocked := drain.first_blocked) and blocked[0].why in NEEDED_OPTION:
+    if not drain or not (first_blocked := drain.first_blocked):
+        return
+    blocked_pod, _ = first_blocked
+    if blocked_pod.why in NEEDED_OPTION:
         is_certain = drain.outcome is DrainOutcome.STUCK
         clause = f"{drain.subject} {certainty_verb(is_certain=is_certain)} fail"
         risk = Risk(RiskCode.REFUSED, None, clause, change.summaries[DRAIN].cause, is_certain)
         yield replace(
             risk, outcome=ChangeOutcome.STUCK, line=change.line_of_stuck_drain, part=DRAIN
         )
-    for each in (each for each in change.rollouts if each.run.is_refused):
-        owner = each.worst.owner
-        clause = f"{each.subject} would be refused"
-        risk = Risk(RiskCode.REFUSED, each.name, clause, change.summaries[owner].reason)
-        yield replace(risk, outcome=ChangeOutcome.STUCK, part=owner)
+
+
+def _refused_rollouts(change: ChangeResult) -> Iterator[Risk]:
+    for rollout in change.rollouts:
+        if rollout.run.is_refused:
+            owner = rollout.worst.owner
+            clause = f"{rollout.subject} would be refused"
+            risk = Risk(RiskCode.REFUSED, rollout.name, clause, change.summaries[owner].reason)
+            yield replace(risk, outcome=ChangeOutcome.STUCK, part=owner)
+
+
+def _refused_commands(change: ChangeResult) -> Iterator[Risk]:
+    """Yield a risk for each error of a script's commands, and for each that ends the script."""
     for command in change.commands:
         end = command.end
         line = command.line
         for error in end.request.refusals:
-            rows = (Row(Label.NOTE, error.hint),) if error.hint else ()
-            rows = (*_places(error, end.request.refused), *rows)
+            hint_rows = (Row(Label.NOTE, error.hint),) if error.hint else ()
+            rows = (*_location_rows(error, end.request.refused), *hint_rows)
+            # A later part of the command, such as Helm's rollback, may undo the accepted writes.
             if command.is_last_write:
-                rows = (*rows, *_still_changed(end.writes))
+                rows = (*rows, *_still_changed_rows(end.writes))
             clause = f"{end.command.name} would fail"
             risk = Risk(RiskCode.REFUSED, None, clause, error.message, rows=rows, line=line)
             writes = [error.write] if isinstance(error, RefusedWriteError) else end.request.refused
-            yield replace(risk, refused=tuple((w.name, w.refusals[0].field) for w in writes))
+            refused_fields = tuple((write.name, write.refusals[0].field) for write in writes)
+            yield replace(risk, refused=refused_fields)
+        # A read-only command can end a script too, such as `kubectl diff` under `set -e`.
         if (clause := command.interruption) and not end.request.never_ends:
             why = end.request.interruption
             is_certain = not end.request.may_interrupt
             yield Risk(RiskCode.REFUSED, None, clause, why, is_certain, line=line)
+
+
+def _refused_manifests(change: ChangeResult) -> Iterator[Risk]:
     for topic, origin in change.refusals:
+        # If the deploy tool drops an unknown field, the write succeeds but loses that setting.
         code = RiskCode.SIDE_EFFECT if topic is RiskTopic.DROPPED_FIELD else RiskCode.REFUSED
         risk = Risk.of(code, topic, origin)
-        refused = ((origin.object, origin.about),)
-        yield replace(risk, is_certain=topic is not RiskTopic.UNKNOWN_FIELD, refused=refused)
+        refused_fields = ((origin.object, origin.about),)
+        # Whether an unknown field is refused depends on how the manifest is applied.
+        yield replace(risk, is_certain=topic is not RiskTopic.UNKNOWN_FIELD, refused=refused_fields)
 
 
-def _still_changed(writes: Sequence[Write]) -> Iterator[Row]:
-    """Yield a row on the other objects of a command, which goes on after a refusal."""
-    names: dict[str, list[str]] = {
+def _still_changed_rows(writes: Sequence[Write]) -> Iterator[Row]:
+    """Yield a row that names the objects which a command changes in spite of a refusal.
+
+    A refusal of one object does not keep the command from writing its other objects.
+    """
+    names_by_verb: dict[str, list[str]] = {
         verb: [] for verb in ("deletes", "rolls out", "creates", "changes", "writes")
     }
     for write in writes:
-        if not (write.refusals or write.may_be_unchanged):
-            names[_verb_for(write)].append(str(write.name))
-        elif write.old is None and not (write.refusals or write.is_compared):
-            names["writes"].append(str(write.name))  # the input does not say whether it exists
-    if clauses := [f"{verb} {join_few_names(each)}" for verb, each in names.items() if each]:
+        if write.refusals:
+            continue
+        if not write.may_be_unchanged:
+            names_by_verb[_verb_for(write)].append(str(write.name))
+        elif write.old is None and not write.is_compared:
+            # The input does not say whether the object exists.
+            names_by_verb["writes"].append(str(write.name))
+    clauses = [f"{verb} {join_few_names(names)}" for verb, names in names_by_verb.items() if names]
+    if clauses:
         yield Row(Label.NOTE, f"the command still {', and '.join(clauses)}")
 
 
@@ -85,17 +124,22 @@ def _verb_for(write: Write) -> str:
     return "creates" if write.old is None and write.before is None else "changes"
 
 
-def _places(error: KschedxError, refused: Sequence[Write]) -> Iterator[Row]:
-    """Yield the file and the line of the field that an error is about."""
+def _location_rows(error: KschedxError, refused: Sequence[Write]) -> Iterator[Row]:
+    """Yield the file and the line of each refused field that the error's message mentions."""
     from kschedx.model.snapshot.files.field_positions import ManifestText
 
     for write in refused:
         named = write.named
         refusal = write.refusals[0]
-        if named and named.file and f"{write.name}: {refusal.message}" in error.message:
-            text = ManifestText(named.file.name, named.file.text.encode())
-            place = write.name.kind.partition(".")[0], named.namespace, named.name, named.file.line
-            found = (text.find(*place, each.path) for each in suspects.of_invalid(refusal))
-            field = next(filter(None, found), None)
-            source = field.place if field else Source(named.file.name, named.file.line)
-            yield Row(Label.WHERE, str(source))
+        if not (named and named.file and f"{write.name}: {refusal.message}" in error.message):
+            continue
+        text = ManifestText(named.file.name, named.file.text.encode())
+        kind = write.name.kind.partition(".")[0]
+        positions = (
+            text.find(kind, named.namespace, named.name, named.file.line, suspect.path)
+            for suspect in suspects.of_invalid(refusal)
+        )
+        position = next(filter(None, positions), None)
+        # If the manifest does not have the field, point at the start of the object.
+        source = position.place if position else Source(named.file.name, named.file.line)
+        yield Row(Label.WHERE, str(source))

@@ -1,4 +1,8 @@
-"""What else a change does that is probably not meant."""
+"""Detects what else a change does that its author probably does not intend.
+
+Examples are a patch that removes all resource requests, a misspelt field that the API server
+ignores, and a memory request of `512m` in place of `512Mi`. These risks give the verdict "Caution".
+"""
 
 from collections.abc import Iterator
 
@@ -19,71 +23,88 @@ from kschedx.replay.apiserver.write import Write
 
 def detect(change: ChangeResult) -> Iterator[Risk]:
     """Yield the side effects of the drain, the rollouts, the commands and the written workloads."""
-    for clause in change.drain.summarizer(change.effects).side_effects() if change.drain else ():
-        yield Risk(RiskCode.SIDE_EFFECT, None, clause, part=DRAIN)
-    for each in change.rollouts:
-        without_pods = each.why_without_pods and f"{each.name} gets no pod"
-        for clause in filter(None, (without_pods, each.worst.controller.warning)):
-            yield Risk(RiskCode.SIDE_EFFECT, each.name, clause, part=each.worst.owner)
+    if change.drain:
+        for clause in change.drain.summarizer(change.effects).side_effects():
+            yield Risk(RiskCode.SIDE_EFFECT, None, clause, part=DRAIN)
+    yield from _rollout_side_effects(change)
     for command in change.commands:
         for write in command.end.writes:
-            name = write.name if isinstance(write.new, PodOwner) else None
+            workload = write.name if isinstance(write.new, PodOwner) else None
             for clause in _mistakes_in(write, is_patch=command.is_patch):
-                yield Risk(RiskCode.SIDE_EFFECT, name, clause, line=command.line)
-    yield from _tiny_requests(change)
-    if change.options.as_it_stands:
+                yield Risk(RiskCode.SIDE_EFFECT, workload, clause, line=command.line)
+    yield from _tiny_memory_risks(change)
+    if change.options.as_it_stands:  # `check` also reports problems that are older than the change
         yield from _fields_without_effect(change)
     for origin in change.already_failing:
         yield Risk.of(RiskCode.SIDE_EFFECT, RiskTopic.ALREADY_FAILING, origin)
 
 
+def _rollout_side_effects(change: ChangeResult) -> Iterator[Risk]:
+    for rollout in change.rollouts:
+        owner = rollout.worst.owner
+        # A DaemonSet with a misspelt nodeSelector completes its rollout, but on no node.
+        if rollout.why_without_pods:
+            clause = f"{rollout.name} gets no pod"
+            yield Risk(RiskCode.SIDE_EFFECT, rollout.name, clause, part=owner)
+        if warning := rollout.worst.controller.warning:
+            yield Risk(RiskCode.SIDE_EFFECT, rollout.name, warning, part=owner)
+
+
 def _mistakes_in(write: Write, *, is_patch: bool) -> Iterator[str]:
+    """Yield a clause for each probable mistake in a write that the API server accepts."""
+    # For example, a JSON merge patch replaces the whole list of containers.
     if is_patch and _has_requests(write.old) and not _has_requests(write.new):
         yield f"the patch would remove all resource requests of {write.name}"
     if write.ignored:
-        fields = noun_and_names("unknown field", [each.field for each in write.ignored])
+        fields = noun_and_names("unknown field", [ignored.field for ignored in write.ignored])
         yield f"the API server would ignore the {fields} of {write.name}"
 
 
 def _has_requests(item: Object | None) -> bool:
     containers = item.template.spec.containers if isinstance(item, PodOwner) else ()
-    return any(each.resources.requests for each in containers)
+    return any(container.resources.requests for container in containers)
 
 
-def _tiny_requests(change: ChangeResult) -> Iterator[Risk]:
+def _tiny_memory_risks(change: ChangeResult) -> Iterator[Risk]:
+    """Yield a risk for each memory request such as "512m" that the change introduces."""
     for target in change.targets:
         name = target.shown
-        for amount in sorted(_tiny_memory(target.item) - _tiny_memory(target.before)):
+        new_amounts = _tiny_memory_requests(target.item) - _tiny_memory_requests(target.before)
+        for amount in sorted(new_amounts):
             cause = "the unit m is a thousandth of a byte, and Mi is a mebibyte"
             origin = RiskOrigin(name, f"{name} would get {amount} of memory", cause, about=amount)
             yield Risk.of(RiskCode.SIDE_EFFECT, RiskTopic.OTHER, origin)
 
 
-def _tiny_memory(item: Object | None) -> set[str]:
-    containers = template_of(item).spec.containers if item else ()
-    # With such a limit, the container does not even start.
-    starting = (
-        c.resources
-        for c in containers
-        if not likely_intended_memory(str(c.resources.limits.get(MEMORY)))
-    )
-    amounts = (str(each.requests.get(MEMORY, "")) for each in starting)
-    return {each for each in amounts if each.endswith("m") and to_milli(each) < to_milli("1Mi")}
+def _tiny_memory_requests(item: Object | None) -> set[str]:
+    """Return the workload's memory requests that have the unit "m" and are below 1Mi."""
+    if not item:
+        return set()
+    amounts: set[str] = set()
+    for container in template_of(item).spec.containers:
+        resources = container.resources
+        # With the same typo in its limit, the container does not even start: a worse risk.
+        if likely_intended_memory(str(resources.limits.get(MEMORY))):
+            continue
+        amount = str(resources.requests.get(MEMORY, ""))
+        if amount.endswith("m") and to_milli(amount) < to_milli("1Mi"):
+            amounts.add(amount)
+    return amounts
 
 
 def _fields_without_effect(change: ChangeResult) -> Iterator[Risk]:
-    """Yield the workloads with fields that the scheduler does not know, as that of 1.11."""
+    """Yield a risk for each workload whose pods have fields that the scheduler is too old for."""
     scheduler = change.plane.scheduler
     for target in change.targets:
         pod = Pod(metadata=target.item.metadata, spec=target.template.spec)
         if fields := scheduler.unknown_fields(change.world.cluster.view(pod)):
             message = ignored_fields_sentence(scheduler.name, fields)
-            paths = suspects.at(*(field.removeprefix("spec.") for field in fields))
+            suspected_fields = suspects.at(*(field.removeprefix("spec.") for field in fields))
             origin = RiskOrigin(
                 target.shown,
                 f"{target.shown} has {inflect(len(fields), 'a field', 'fields')} without effect",
                 message,
-                suspects=tuple(suspects.in_pod(*each.path) for each in paths),
+                suspects=tuple(suspects.in_pod(*suspect.path) for suspect in suspected_fields),
                 cause=(message,),
             )
             yield Risk.of(RiskCode.SIDE_EFFECT, RiskTopic.UNKNOWN_FIELD, origin)

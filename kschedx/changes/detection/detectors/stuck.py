@@ -1,4 +1,9 @@
-"""The rollouts, drains and waits that do not end, and the new pods that never run."""
+"""Detects the rollouts, drains and waiting commands that never end, and pods that never run.
+
+These risks give the verdict "Stuck". For example, a rollout deadlocks because its new pod fits no
+node, or a PodDisruptionBudget refuses an eviction forever. The simulation has found the causes
+already, and this module turns them into risks.
+"""
 
 from collections.abc import Iterator
 
@@ -26,16 +31,28 @@ from kschedx.replay.simulate.effect import BARE_POD
 
 
 def detect(change: ChangeResult) -> Iterator[Risk]:
-    """Yield what gets stuck in the simulation, and then what keeps written objects from pods."""
-    risks = *_drain(change), *_rollouts(change), *_unfinished(change), *_commands(change)
-    may_get_help = any(each.run.has_unknown_help for each in change.commands[:1])
-    yield from map(_unless_helped, risks) if may_get_help else risks
+    """Yield what gets stuck in the simulation, and then the written objects that get no pods."""
+    risks = (
+        *_stuck_drain(change),
+        *_stuck_rollouts(change),
+        *_unfinished_workloads(change),
+        *_stuck_commands(change),
+    )
+    # A script may have a command whose effect is not simulated, and that could remove the cause.
+    # All commands share one run, so the first one speaks for the script.
+    if change.commands and change.commands[0].run.has_unknown_help:
+        yield from map(_unless_helped, risks)
+    else:
+        yield from risks
+
     for name, obstacle in (*change.doubted_starts, *change.start_obstacles):
-        if obstacle.is_certain:
+        if obstacle.is_certain:  # an uncertain one is a doubt, and no risk
             yield Risk.of(RiskCode.STUCK, start_topic(obstacle), start_origin(name, obstacle))
-    yield from (Risk.of(RiskCode.STUCK, topic, origin) for topic, origin in change.obstacles)
+    for topic, origin in change.obstacles:
+        yield Risk.of(RiskCode.STUCK, topic, origin)
     for write in change.writes:
-        if write.dry_run.pod_refusal and not isinstance(write.new, Workload):  # as of a CronJob
+        # The simulation creates a Workload's pods itself, but not those of a kind such as CronJob.
+        if write.dry_run.pod_refusal and not isinstance(write.new, Workload):
             name = short_name(write.name)
             headline = f"the API server would refuse the pods of {name}"
             origin = RiskOrigin(name, headline, write.dry_run.pod_refusal, about="invalid")
@@ -43,50 +60,68 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
 
 
 def stuck_workload(owner: Owner) -> Risk:
-    """Return the risk that a search for fixes is to remove, if no change was assessed."""
+    """Return a risk without text that says only that the workload is stuck.
+
+    A search for fixes takes it as the risk to remove, if it has no assessed change that has one.
+    """
     return Risk(RiskCode.STUCK, ObjectName(*owner), "")
 
 
-def _drain(change: ChangeResult) -> Iterator[Risk]:
+def _stuck_drain(change: ChangeResult) -> Iterator[Risk]:
+    """Yield a risk if the drain stops at a pod that it cannot evict."""
     drain = change.drain
-    if not (drain and (blocked := drain.first_blocked)) or blocked[0].why in NEEDED_OPTION:
+    if not drain or not (first_blocked := drain.first_blocked):
         return
+    blocked_pod, workload = first_blocked
+    if blocked_pod.why in NEEDED_OPTION:
+        return  # kubectl asks for an option such as --force, which the detector `refused` reports
     summary = change.drain_summary
     is_certain = drain.outcome is DrainOutcome.STUCK
     clause = f"{drain.subject} {certainty_verb(is_certain=is_certain)} get stuck"
     cause = summary.cause
-    if summary.is_conditional:
+    if summary.is_conditional:  # the cause begins with "if", and so continues the clause
         clause = f"{clause} {cause}"
         cause = ""
     elif summary.place:
         clause += f" at {summary.place}"
     line = change.line_of_stuck_drain
-    yield Risk(RiskCode.STUCK, blocked[1], clause, cause, is_certain, line=line, part=DRAIN)
+    yield Risk(RiskCode.STUCK, workload, clause, cause, is_certain, line=line, part=DRAIN)
 
 
-def _rollouts(change: ChangeResult) -> Iterator[Risk]:
-    for each in (each for each in change.rollouts if each.outcome.finding):
-        owner = each.worst.owner
-        is_certain = each.outcome is RolloutOutcome.DEADLOCK
-        when = " if another pod arrives" if each.stuck.new_pod else each.run.deadlock_point
-        clause = f"{each.subject} {certainty_verb(is_certain=is_certain)} deadlock{when}"
+def _stuck_rollouts(change: ChangeResult) -> Iterator[Risk]:
+    """Yield a risk for each rollout that deadlocks, or may deadlock."""
+    for rollout in change.rollouts:
+        if not rollout.outcome.finding:
+            continue
+        owner = rollout.worst.owner
+        is_certain = rollout.outcome is RolloutOutcome.DEADLOCK
+        when = " if another pod arrives" if rollout.stuck.new_pod else rollout.run.deadlock_point
+        clause = f"{rollout.subject} {certainty_verb(is_certain=is_certain)} deadlock{when}"
         summary = change.summaries[owner]
-        risk = Risk(RiskCode.STUCK, each.name, clause, summary.reason, is_certain, part=owner)
-        is_down = not each.stuck.new_pod and each.run.deadlocks_without_pods
+        risk = Risk(RiskCode.STUCK, rollout.name, clause, summary.reason, is_certain, part=owner)
+        is_down = not rollout.stuck.new_pod and rollout.run.deadlocks_without_pods
         yield replace(risk, says_is_down=is_down, shared_cause=summary.shared_cause)
 
 
-def _unfinished(change: ChangeResult) -> Iterator[Risk]:
+def _unfinished_workloads(change: ChangeResult) -> Iterator[Risk]:
+    """Yield a risk for each written Job or bare pod that is known to fail, or not to start."""
     for owner in change.unfinished:
-        if not why_undecided(change.world, owner):
-            why = why_missing(change.world, owner)
-            what = "not start" if owner.kind == BARE_POD else "not get its pods"
-            clause = f"{owner} would {'fail' if failure_of(change.world, owner) else what}"
-            yield Risk(RiskCode.STUCK, ObjectName(*owner), clause, why.reason, rows=why.rows)
+        if why_undecided(change.world, owner):
+            continue
+        why = why_missing(change.world, owner)
+        if failure_of(change.world, owner):
+            clause = f"{owner} would fail"
+        elif owner.kind == BARE_POD:
+            clause = f"{owner} would not start"
+        else:
+            clause = f"{owner} would not get its pods"
+        yield Risk(RiskCode.STUCK, ObjectName(*owner), clause, why.reason, rows=why.rows)
 
 
-def _commands(change: ChangeResult) -> Iterator[Risk]:
-    for command in [each for each in change.commands if each.end.is_stuck_drain][1:]:
+def _stuck_commands(change: ChangeResult) -> Iterator[Risk]:
+    """Yield a risk for each command of a script that never ends, such as a wait for a pod."""
+    stuck_drains = [command for command in change.commands if command.end.is_stuck_drain]
+    for command in stuck_drains[1:]:  # `_stuck_drain` reports the first one, with its cause
         clause = f"{command.end.command.name} would get stuck too"
         yield Risk(RiskCode.STUCK, None, clause, line=command.line)
     for command in change.commands:
@@ -94,13 +129,15 @@ def _commands(change: ChangeResult) -> Iterator[Risk]:
         line = command.line
         if wait := command.endless_wait():
             clause = f"{command.end.command.name} would get stuck"
-            (name, why) = wait
-            yield Risk(RiskCode.STUCK, name, clause, why.reason, rows=why.rows, line=line)
+            workload, why = wait
+            yield Risk(RiskCode.STUCK, workload, clause, why.reason, rows=why.rows, line=line)
+        # A read-only command such as `kubectl get --watch` keeps later commands from running.
         if request.never_ends and (clause := command.interruption):
             is_certain = not request.may_interrupt
             yield Risk(RiskCode.STUCK, None, clause, request.interruption, is_certain, line=line)
 
 
 def _unless_helped(risk: Risk) -> Risk:
+    """Return the risk as one that a command whose effect is not simulated may remove."""
     clause = f"unless another command helps, {risk.clause}"
     return replace(risk, clause=clause, is_certain=False, outcome=ChangeOutcome.NOT_CHECKED)

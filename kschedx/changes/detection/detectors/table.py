@@ -1,4 +1,9 @@
-"""The table of detectors, and the one loop that runs them for every command."""
+"""Runs all detectors on a simulated change, to find its risks and doubts.
+
+A detector is a function that reads a `ChangeResult` and yields one kind of issue: a risk (harm that
+the change would or may do) or a doubt (something unknown that could hide a risk). Every command
+that assesses a change uses this one table, so a new detector only needs a line here.
+"""
 
 from collections.abc import Collection, Iterator, Sequence
 from typing import Final
@@ -49,48 +54,65 @@ DETECTORS: Final[Sequence[Detector]] = (
     node_loss.detect,  # the pods of a lost node would fit nowhere else
     possible_rollouts.detect,  # a field that the input lacks may start a harmful rollout
 )
-"""Of two risks with the same code and workload, that of the earlier detector is kept."""
+"""All detectors. If two report the same code for the same workload, the earlier risk is kept."""
 
-_MOOT_ROLLOUT: Final = (RiskCode.STUCK, RiskCode.NO_RESTART, RiskCode.NO_ROLLOUT)
+_CODES_THAT_STOP_ROLLOUTS: Final = (RiskCode.STUCK, RiskCode.NO_RESTART, RiskCode.NO_ROLLOUT)
 
 
 def find_issues(change: ChangeResult) -> list[Issue]:
     """Return the risks and doubts of any change."""
-    if any(each.run.is_refused for each in change.rollouts):  # so nothing rolls out
+    # If the API server refuses the new template, nothing rolls out, and no other risk arises.
+    if any(rollout.run.is_refused for rollout in change.rollouts):
         return list(refused.detect(change))
-    found = [issue for detect in DETECTORS for issue in detect(change)]
-    found = list(namespaces.under_namespaces(found, change))
-    return list(_without_consequences([*found, *change.of_parts]))
+    issues = [issue for detect in DETECTORS for issue in detect(change)]
+    issues = list(namespaces.under_namespaces(issues, change))
+    # `of_parts` has the issues of what was simulated separately, such as Helm hooks.
+    return list(_without_consequences([*issues, *change.of_parts]))
 
 
 def assess_one_order(run: Simulated, options: AssessmentOptions) -> ChangeResult:
-    """Assess the trial of a fix: in one order of events, and without the causes of losses."""
+    """Assess a single simulated order of events, as is enough to test a candidate fix.
+
+    To save time, this does not look for the causes of losses, or for rollouts that may start.
+    """
     options = replace(options, explains=0, as_it_stands=False)
     options = replace(options, autoscaled=(), tests_possible_rollouts=False)
     return with_writes(ChangeResult(options, find_issues, [run], run.effects))
 
 
 def _without_consequences(issues: Sequence[Issue]) -> Iterator[Issue]:
-    """Leave out the later troubles of a workload that fails, or lacks a fact, anyway."""
-    lacking = {name for each in issues if _about(each) == OF_INPUT for name in each.objects}
-    losing = {name for each in issues if each.code is RiskCode.LOSS for name in each.objects}
-    failing = {
-        name
-        for each in issues
-        if each.code in _MOOT_ROLLOUT or each.topic is RiskTopic.ALREADY_FAILING
-        for name in (each.objects if _about(each) != POSSIBLE_ROLLOUT else ())
-    }
+    """Yield the issues, except those that add nothing to another issue of the same workload.
+
+    These are left out:
+
+    - the harm of a rollout that may start, if the workload is stuck or failing anyway;
+    - a doubt about a rollout, if another doubt says what the input lacks for the workload;
+    - the risk that a pod could not restart, if the workload loses pods anyway.
+    """
+    lacking_input: set[ObjectName] = set()
+    losing_pods: set[ObjectName] = set()
+    failing: set[ObjectName] = set()
     for issue in issues:
-        moot: Collection[ObjectName] = ()
-        if _about(issue) == POSSIBLE_ROLLOUT:
-            moot = failing
-        elif isinstance(issue, Doubt) and _about(issue) in (OF_ROLLOUT, NEXT_ROLLOUT):
-            moot = lacking
+        if _subject_of(issue) == OF_INPUT:
+            lacking_input.update(issue.objects)
+        if issue.code is RiskCode.LOSS:
+            losing_pods.update(issue.objects)
+        fails = issue.code in _CODES_THAT_STOP_ROLLOUTS or issue.topic is RiskTopic.ALREADY_FAILING
+        if fails and _subject_of(issue) != POSSIBLE_ROLLOUT:
+            failing.update(issue.objects)
+
+    for issue in issues:
+        already_reported: Collection[ObjectName] = ()
+        if _subject_of(issue) == POSSIBLE_ROLLOUT:
+            already_reported = failing
+        elif isinstance(issue, Doubt) and _subject_of(issue) in (OF_ROLLOUT, NEXT_ROLLOUT):
+            already_reported = lacking_input
         elif issue.code is RiskCode.NO_RESTART:
-            moot = losing
-        if not any(name in moot for name in issue.objects):
+            already_reported = losing_pods
+        if not any(name in already_reported for name in issue.objects):
             yield issue
 
 
-def _about(issue: Issue) -> str:
+def _subject_of(issue: Issue) -> str:
+    """Return the tag that says what an issue is about, such as `NEXT_ROLLOUT`; else empty."""
     return issue.origin.about if issue.origin else ""

@@ -1,4 +1,9 @@
-"""What is assumed, or not known, about the changes that admission makes to new pods."""
+"""Reports what is assumed, or not known, about the changes that admission makes to new pods.
+
+An "addition" is something that a pod gets beyond its template, such as a sidecar that a webhook
+injects. kschedx does not run webhooks, so it has to infer additions. They affect whether a pod
+fits, so `kschedx check` tells the user which ones it has only assumed.
+"""
 
 from collections.abc import Iterable, Iterator
 from typing import Final, NamedTuple
@@ -15,57 +20,63 @@ from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.admission.admit import Admission
 
 _MAX_ASSUMPTIONS: Final = 3
+"""The number of assumptions that get a note of their own. Further ones are only counted."""
 
 
 class AssumedAddition(NamedTuple):
     """Something that admission is assumed to add to the pods of a workload, such as a sidecar."""
 
     clause: str
+    """The assumption, in words that can follow "the check assumes that"."""
     workload: ObjectName
 
 
 def assumed_additions(
     applied: SimulatedApply, origins: Iterable[RiskOrigin]
 ) -> Iterator[AssumedAddition]:
-    """Yield each addition that no pod of the workload itself shows.
+    """Yield the additions that are only assumed for the pods of new and changed workloads.
 
-    The workloads whose `origins` state the assumptions are left out.
+    `origins` are the problems that are reported. A workload is left out if the report of its
+    problem states the assumptions already.
     """
-    stated = {origin.object for origin in origins if origin.has_assumptions}
+    already_stated = {origin.object for origin in origins if origin.has_assumptions}
     admission = Admission(applied.with_non_workloads, applied.control_plane.server)
-    for target in (t for t in applied.targets if t.change != SAME and t.shown not in stated):
+    for target in applied.targets:
+        if target.change == SAME or target.shown in already_stated:
+            continue
         for clause in assumptions_on([next_pod_of(target.item, admission)], assumed=True):
             yield AssumedAddition(clause, target.shown)
 
 
 def notes_on_additions(additions: Iterable[AssumedAddition]) -> Iterator[str]:
     """Yield one note for each assumed addition, with all workloads that get it."""
-    workloads: dict[str, list[str]] = {}
+    workloads_by_clause: dict[str, list[str]] = {}
     for clause, workload in dict.fromkeys(additions):
-        workloads.setdefault(clause, []).append(str(workload))
-    for clause, names in list(workloads.items())[:_MAX_ASSUMPTIONS]:
+        workloads_by_clause.setdefault(clause, []).append(str(workload))
+    for clause, names in list(workloads_by_clause.items())[:_MAX_ASSUMPTIONS]:
         yield f"for {join_few_names(names)}, the check assumes that {clause}"
-    if (more := len(workloads) - _MAX_ASSUMPTIONS) > 0:
+    if (more := len(workloads_by_clause) - _MAX_ASSUMPTIONS) > 0:
         yield f"it makes {format_count(more, 'more assumption')} of this kind"
 
 
 def under_new_policies(applied: SimulatedApply) -> Iterator[tuple[ObjectName, str]]:
     """Yield the workloads whose pods a new MutatingAdmissionPolicy may change, with the reason.
 
-    The running pods show the effect of the policies that the cluster has already.
+    Only new policies count, because running pods show the effect of the existing ones.
     """
-    policies = applied.plan.manifests.objects.all(MutatingAdmissionPolicy)
-    known = applied.before.all(MutatingAdmissionPolicy)
-    webhooks = [
-        hook for key, item in policies.items() if key not in known for hook in item.webhooks
+    written = applied.plan.manifests.objects.all(MutatingAdmissionPolicy)
+    existing = applied.before.all(MutatingAdmissionPolicy)
+    # `webhooks` gives a policy's match rules in the same form as those of a webhook.
+    matchers = [
+        hook for key, policy in written.items() if key not in existing for hook in policy.webhooks
     ]
-    for target in applied.targets if webhooks else ():
+    if not matchers:
+        return
+    for target in applied.targets:
         namespace = applied.with_non_workloads.get(Namespace, target.item.namespace)
         labels = target.template.metadata.labels
-        for hook in webhooks:
-            if hook.sees_new_pods and hook.selects(namespace, labels):
-                yield (
-                    target.shown,
-                    f"the new MutatingAdmissionPolicy {hook.name} may change its pods",
-                )
+        for matcher in matchers:
+            if matcher.sees_new_pods and matcher.selects(namespace, labels):
+                why = f"the new MutatingAdmissionPolicy {matcher.name} may change its pods"
+                yield target.shown, why
                 break

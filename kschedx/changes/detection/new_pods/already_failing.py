@@ -1,4 +1,9 @@
-"""The workloads that lack Ready pods before and after the change."""
+"""Finds the workloads of the manifests that lack Ready pods both before and after the apply.
+
+The change is not to blame for these, but `kschedx check` warns of them, because a deploy that waits
+for such a workload fails. A `Target` is one workload of the manifests, with its earlier version
+from the cluster. Each result is a `RiskOrigin`: an object, with a headline and a cause.
+"""
 
 from collections.abc import Iterable, Iterator
 from typing import Final
@@ -9,6 +14,7 @@ from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.detection.new_pods.pending import wanted_pods
 from kschedx.changes.scenarios.pods import state_on_node, why_not_removed
 from kschedx.changes.verdicts.origin import RiskOrigin
+from kschedx.model.api.meta import Object
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.daemon_pods import misspelled_selector
 from kschedx.model.cluster.ownership import Owner
@@ -16,7 +22,7 @@ from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.kinds import ROLLED_OUT
 from kschedx.model.snapshot.snapshot import key_of
 
-_WAITS: Final = (
+_OUTLOOK: Final = (
     "Nothing shows that the change repairs it. A tool that waits for it, such as helm upgrade "
     "--wait, fails unless it recovers."
 )
@@ -26,44 +32,67 @@ def already_failing(analysis: NewPodAnalysis) -> Iterator[RiskOrigin]:
     """Yield the written workloads whose pods are refused, Pending or not Ready, and stay so."""
     applied = analysis.applied
     stuck = {rollout.target.shown for rollout in analysis.rollouts if rollout.result.outcome.stops}
-    failures: dict[ObjectName, str] = {}
-    for target in () if applied.before.assumed_nodes else applied.targets:
+    if applied.before.assumed_nodes:
+        return  # without a real cluster, the existing pods are made up
+    reasons: dict[ObjectName, str] = {}
+    for target in applied.targets:
         name = target.shown
-        was = target.before
         if target.rollable is None or target.why_not_simulated:
             continue
-        if was is None:
-            yield from _successor(applied, target)
-            continue
-        versions = () if applied.pods(target) else (was, target.item)
-        typos = [misspelled_selector(item, applied.world.cluster) for item in versions]
-        if typos and all(typos):
-            yield RiskOrigin(name, f"{name} has no pods", typos[-1])
-            continue
-        if target.change == CHANGED:
-            failures[name] = _failure(applied, target) if name in stuck else ""
-        else:  # the rollouts of other workloads may free room for it
-            failures[name] = _failure(applied, target) and _failure(applied.rolled_out, target)
-    for change in () if applied.before.assumed_nodes else applied.plan.resources:
-        if not failures.get(change.shown) and _pod_failure(applied, change.other_pods):
-            failures[change.shown] = _pod_failure(applied.rolled_out, change.other_pods)
-    for name, why in failures.items():
+        if target.before is None:
+            yield from _check_predecessors(applied, target)
+        elif typo := _lasting_selector_typo(applied, target, target.before):
+            yield RiskOrigin(name, f"{name} has no pods", typo)
+        elif target.change == CHANGED:  # a rollout that does not stop replaces the failing pods
+            reasons[name] = _why_failing(applied, target) if name in stuck else ""
+        elif _why_failing(applied, target):
+            # The rollouts of other workloads may free room, so look again after those.
+            reasons[name] = _why_failing(applied.rolled_out, target)
+        else:
+            reasons[name] = ""
+    _add_failing_resources(applied, reasons)
+    for name, why in reasons.items():
         if why:
-            yield RiskOrigin(name, f"{name} is already failing", why, outlook=_WAITS)
+            yield RiskOrigin(name, f"{name} is already failing", why, outlook=_OUTLOOK)
 
 
-def _successor(applied: SimulatedApply, target: Target) -> Iterator[RiskOrigin]:
-    """Report a new workload that takes the place of a failing one, by its name or images."""
+def _add_failing_resources(applied: SimulatedApply, reasons: dict[ObjectName, str]) -> None:
+    """Add to `reasons` the operators' custom resources that keep a failing pod.
+
+    These are pods that the change leaves alone, such as those of the resource's Jobs.
+    """
+    for change in applied.plan.resources:
+        if not reasons.get(change.shown) and _why_not_ready(applied, change.other_pods):
+            reasons[change.shown] = _why_not_ready(applied.rolled_out, change.other_pods)
+
+
+def _lasting_selector_typo(applied: SimulatedApply, target: Target, old: Object) -> str:
+    """Describe a typo in a nodeSelector that keeps a DaemonSet off all nodes; "" without one.
+
+    It only counts if the old version `old` has such a typo too.
+    """
+    if applied.pods(target):
+        return ""
+    old_typo = misspelled_selector(old, applied.world.cluster)
+    new_typo = misspelled_selector(target.item, applied.world.cluster)
+    return new_typo if old_typo else ""
+
+
+def _check_predecessors(applied: SimulatedApply, target: Target) -> Iterator[RiskOrigin]:
+    """Yield one result if the new workload `target` takes the place of a failing workload.
+
+    A predecessor has the same name and another kind, or is deleted and has one of the same images.
+    """
     name = target.shown
     before = applied.before
-    namesakes = (before.get(kind, key_of(target.item)) for kind in ROLLED_OUT)
+    with_same_name = (before.get(kind, key_of(target.item)) for kind in ROLLED_OUT)
     pruned = (removed for removed in applied.plan.pruned if isinstance(removed, Rollable))
-    alike = (
+    with_same_image = (
         workload
         for workload in pruned
         if image_repositories(workload) & image_repositories(target.item)
     )
-    for old in filter(None, (*namesakes, *alike)):
+    for old in filter(None, (*with_same_name, *with_same_image)):
         unready = applied.control_plane.initial_state(before).unready
         for live in unready.of(Owner.of(old)):
             if unready.may_recur(live, target.template.spec):
@@ -71,32 +100,41 @@ def _successor(applied: SimulatedApply, target: Target) -> Iterator[RiskOrigin]:
                     f"{name} takes the place of {ObjectName.of(old)}, which is already failing"
                 )
                 yield RiskOrigin(
-                    name, headline, f"pod {live.pod.name} is not Ready", outlook=_WAITS
+                    name, headline, f"pod {live.pod.name} is not Ready", outlook=_OUTLOOK
                 )
                 return
 
 
-def _failure(applied: SimulatedApply, target: Target) -> str:
+def _why_failing(applied: SimulatedApply, target: Target) -> str:
     """Return why the workload lacks a Ready pod at the end of the simulation; "" if it does not."""
-    refusals = applied.scenario.refused.get(target.shown, ())
-    if refusal := next(iter(refusals), applied.scenario.doubts.get(target.shown)):
-        return refusal.message
+    if refusals := applied.scenario.refused.get(target.shown):
+        return refusals[0].message
+    if possible_refusal := applied.scenario.doubts.get(target.shown):
+        return possible_refusal.message
     keys = [live.key for live in applied.pods(target)]
     wanted = wanted_pods(applied, target)
-    return _pod_failure(applied, keys, wanted) or applied.world.actors.doubt(target.owner)
+    return _why_not_ready(applied, keys, wanted) or applied.world.actors.doubt(target.owner)
 
 
-def _pod_failure(applied: SimulatedApply, keys: Iterable[str], wanted: int = 0) -> str:
-    """Return why one of these pods of the snapshot is not Ready in the end; "" if all are."""
+def _why_not_ready(applied: SimulatedApply, keys: Iterable[str], wanted: int = 0) -> str:
+    """Return why one of the pods with these keys is not Ready in the end; "" if none counts.
+
+    `wanted` is the number of pods that their workload should have.
+    """
     from kschedx.changes.detection.new_pods.diagnosed_pod import DiagnosedPod
 
     world = applied.world
     pods = [live for live in map(world.store.pods.get, keys) if live and not live.terminal]
-    down = [live for live in pods if live.terminating or not live.ready]
-    if len(pods) - len(down) >= wanted:
+    unready = [live for live in pods if live.terminating or not live.ready]
+    if len(pods) - len(unready) >= wanted:
         # Nothing waits for a pod that is replaced, or for a DaemonSet's pod on a dead node.
-        down = [p for p in down if p.active and (p.pod.pending or not world.is_dead(p.node))]
-    for live in sorted(down, key=lambda live: live.terminating):
+        unready = [
+            live
+            for live in unready
+            if live.active and (live.pod.pending or not world.is_dead(live.node))
+        ]
+    for live in sorted(unready, key=lambda live: live.terminating):
+        # A pod that the simulation has made, or that has only just started, is not failing yet.
         if live.key not in world.initial.store.pods or live.key in world.initial.unready.young:
             continue
         if live.terminating:

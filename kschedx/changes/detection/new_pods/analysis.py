@@ -1,4 +1,9 @@
-"""ManifestAnalysis: the analyses of applied manifests that several kinds of risk share."""
+"""Holds the costly results about an apply of manifests that several kinds of risk share.
+
+For example, the rollouts of the changed workloads are simulated once, and are then read for
+deadlocks, for preemption and for doubts. A "target" is a workload of the manifests, and
+`target.shown` is its name as written there.
+"""
 
 from __future__ import annotations
 
@@ -21,35 +26,44 @@ if TYPE_CHECKING:
 
 
 class NewPodAnalysis(Record, dict=True):
-    """Applied manifests. Each analysis runs once, on first use."""
+    """A simulated apply of manifests, with analyses that each run once, on first use."""
 
     applied: SimulatedApply
     options: AssessmentOptions
 
     @cached_property
     def new_pods(self) -> NewPods:
+        """The pods of the new and scaled-up workloads, grouped by why they do not run."""
         return NewPods(self.applied.for_new_pods)
 
     @cached_property
     def without_room_anyway(self) -> Collection[ObjectName]:
         """The written CronJobs whose next run has no room, and had none before the change."""
         if self.options.as_it_stands:
-            return ()
+            return ()  # problems that are older than the change are to be reported too
         before = self.options.before or self.applied.before
         applied = self.new_pods.applied
-        over_quota = (t for t in applied.new_or_scaled if applied.world.refusal_of(t.owner))
-        waiting = *(pending.target for pending in self.new_pods.pending), *over_quota
-        lacking = (t.shown for t in waiting if lacked_room_before(t, before, applied.control_plane))
-        return list(dict.fromkeys(lacking))
+        without_node = [pending.target for pending in self.new_pods.pending]
+        over_quota = [
+            target for target in applied.new_or_scaled if applied.world.refusal_of(target.owner)
+        ]
+        names = (
+            target.shown
+            for target in (*without_node, *over_quota)
+            if lacked_room_before(target, before, applied.control_plane)
+        )
+        return list(dict.fromkeys(names))
 
     @cached_property
     def rollouts(self) -> Sequence[WrittenRollout]:
-        """The rollouts of the changed workloads, but for those that are proved to be harmless."""
-        undo = self.options.undo and self.options.as_it_stands  # only findings show it
+        """The simulated rollouts of the changed workloads, except those proved to be harmless."""
+        # Only the findings of `check` show whether a stuck rollout could be rolled back.
+        undo = self.options.undo and self.options.as_it_stands
         return list(uncertain_rollouts(self.applied, undo=undo))
 
     @cached_property
     def volcano_jobs(self) -> Sequence[JobOutcome]:
+        """Volcano's decision about each new Volcano job of the manifests."""
         if not (jobs := self.applied.plan.manifests.new_volcano_jobs(self.applied.before)):
             return ()
         from kschedx.changes.detection.new_pods.volcano_jobs import schedule_new_jobs
@@ -58,15 +72,17 @@ class NewPodAnalysis(Record, dict=True):
 
     @cached_property
     def kueue(self) -> KueueJobs | None:
-        """Kueue's decisions about the workloads; None if nothing shows that Kueue has a part."""
+        """Kueue's decisions about the workloads; None if nothing shows that Kueue is involved."""
         applied = self.applied
         # If its queues were not read, Kueue's webhook may suspend any workload with the label.
-        unread = not applied.before.read(LOCAL_QUEUE.if_loaded)
-        items = (t.workload for t in applied.targets if t.workload)
-        labelled = any(QUEUE_LABEL in w.metadata.labels and (unread or w.suspended) for w in items)
-        if not labelled and not any(
-            applied.with_non_workloads.all(kind.type_if_loaded) for kind in KUEUE
-        ):
+        are_queues_unread = not applied.before.read(LOCAL_QUEUE.if_loaded)
+        workloads = (target.workload for target in applied.targets if target.workload)
+        has_queued_workload = any(
+            QUEUE_LABEL in workload.metadata.labels and (are_queues_unread or workload.suspended)
+            for workload in workloads
+        )
+        kueue_objects = (applied.with_non_workloads.all(kind.type_if_loaded) for kind in KUEUE)
+        if not has_queued_workload and not any(kueue_objects):
             return None
         from kschedx.changes.detection.new_pods.kueue_jobs import replay_kueue_jobs
 
@@ -74,4 +90,5 @@ class NewPodAnalysis(Record, dict=True):
 
     @property
     def placed_by_kueue(self) -> Collection[ObjectName]:
+        """The new workloads for which the replay of Kueue decides whether the pods get nodes."""
         return self.kueue.judged if self.kueue else ()

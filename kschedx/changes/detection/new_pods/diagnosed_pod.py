@@ -1,4 +1,9 @@
-"""Explains why a new pod gets no node."""
+"""Explains why a new pod of the manifests gets no node.
+
+The scheduler is replayed for the simulated pod, and the result is diagnosed in the same way as for
+a real Pending pod. The `Evidence` is what the replay has found, and the `Diagnosis` is its reading,
+such as "the request is larger than any node".
+"""
 
 from collections.abc import Iterator, Sequence
 from typing import Final, Self
@@ -32,6 +37,8 @@ class DiagnosedPod(Record, dict=True):
 
     @classmethod
     def of(cls, pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> Self:
+        """Replay the scheduler for the pod, without an autoscaler, and diagnose the result."""
+        # `planned` says that the pod comes from a manifest, and does not exist yet.
         evidence = replace(evidence_without_autoscaler(scheduler, pod.pod, cluster), planned=True)
         return cls(evidence, diagnose(evidence), scheduler)
 
@@ -46,6 +53,7 @@ class DiagnosedPod(Record, dict=True):
 
     @property
     def suspects(self) -> tuple[SuspectField, ...]:
+        """The fields of the manifest that may be at fault."""
         return of_diagnosis(self.diagnosis, self.evidence)
 
     @property
@@ -53,34 +61,42 @@ class DiagnosedPod(Record, dict=True):
         """The reason why the scheduler's verdict is unknown. Empty if it is known."""
         attempt = self.attempt
         if attempt.held is not None or attempt.error:
-            return ""
+            return ""  # the pod is certain to stay Pending, for example behind a scheduling gate
+        # With winners, this replay finds a node although the simulation has found none.
         if attempt.winners or attempt.outcome is FilterResult.NOT_CHECKED:
             return self.reason or "not decided"
         return ""
 
     @property
     def blocked_by_volumes(self) -> bool:
+        """Whether a volume plugin rejects the pod outright, or on every node."""
         attempt = self.attempt
         if attempt.prefilter is not None:
             return attempt.prefilter.plugin in VOLUME_PLUGINS
+        # Each trace has the verdicts of the plugins that reject the pod on one node.
         return bool(attempt.traces) and all(
-            any(v.plugin in VOLUME_PLUGINS for v in trace.verdicts)
+            any(verdict.plugin in VOLUME_PLUGINS for verdict in trace.verdicts)
             for trace in attempt.traces.values()
         )
 
 
 def cause_rows(blockers: Sequence[Blocker], evidence: Evidence) -> Iterator[Row]:
-    """Yield the rows of --details on why nodes reject the pod, the most common cause first."""
+    """Yield the rows that --details shows on why the nodes reject a pod.
+
+    Each blocker is one cause with the nodes that it blocks, and the most common one comes first.
+    """
     for blocker in blockers[:_MAX_CAUSE_LINES]:
         message = blocker.cause.message
-        closest = f"closest {blocker.nearest}: {message}" if len(blocker.nodes) > 1 else message
-        names = format_count(len(blocker.nodes), "node")
-        yield Row(Label.NODES, f"{names}: {blocker.subject} ({closest})", is_detail=True)
-    if more := len(blockers[_MAX_CAUSE_LINES:]):
-        yield Row(Label.NODES, f"and {format_count(more, 'more cause')}", is_detail=True)
+        example = f"closest {blocker.nearest}: {message}" if len(blocker.nodes) > 1 else message
+        node_count = format_count(len(blocker.nodes), "node")
+        yield Row(Label.NODES, f"{node_count}: {blocker.subject} ({example})", is_detail=True)
+    omitted = len(blockers) - _MAX_CAUSE_LINES
+    if omitted > 0:
+        yield Row(Label.NODES, f"and {format_count(omitted, 'more cause')}", is_detail=True)
     for remark in all_remarks(evidence):
         if remark.code == "claim-template":
             yield Row(Label.NOTE, remark.message, is_detail=True)
     message = evidence.attempt.message
+    # A pod whose schedulerName no scheduler serves gets no message at all.
     if message and evidence.situation is not Situation.SCHEDULER_NOT_SERVED:
         yield Row(Label.NODES, f'the scheduler would report "{message}"', is_detail=True)

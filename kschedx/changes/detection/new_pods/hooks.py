@@ -1,4 +1,9 @@
-"""The risks of the hooks of Helm and Argo CD, which run before or after the other manifests."""
+"""Tests the hooks of Helm and Argo CD, which run before or after the other manifests.
+
+A hook's pods meet another cluster than the other pods do. For example, a pre-install Job cannot
+mount a claim that the same chart creates later. So each group of hooks that run together is
+simulated as an apply of its own. The `origin` of an issue holds the object and the words to report.
+"""
 
 from __future__ import annotations
 
@@ -23,72 +28,97 @@ from kschedx.model.snapshot.snapshot import Snapshot, key_of
 
 
 def hook_issues(analysis: NewPodAnalysis) -> Iterator[Issue]:
-    """Test the pods of each group of hooks in the cluster as it is when that group starts."""
+    """Yield the issues of each group of hooks, in the cluster as it is when that group starts."""
     plan = analysis.applied.plan
     for hooks in hook_groups(plan):
-        if not hooks[0].before:
-            yield from _after_manifests(analysis, hooks)
+        runs_before_manifests = hooks[0].before
+        if not runs_before_manifests:
+            yield from _issues_after_manifests(analysis, hooks)
             continue
-        by_name = {ObjectName.of(hook.item): hook for hook in hooks}
-        for issue in _of_group(analysis, plan.before, hooks):
-            yield _if_claim_comes_later(issue, by_name[origin_of(issue).object], plan)
+        hook_by_name = {ObjectName.of(hook.item): hook for hook in hooks}
+        for issue in _simulate_group(analysis, plan.before, hooks):
+            yield _blame_later_claim(issue, hook_by_name[origin_of(issue).object], plan)
 
 
-def _if_claim_comes_later(issue: Issue, hook: Hook, plan: ApplyPlan) -> Issue:
-    """Blame the order, if the hook lacks a claim that is applied with the other manifests."""
-    manifests = plan.manifests
-    namespace = hook.item.namespace
-    names = (name for each in templates_of(hook.item) for name in named_claims(each.spec))
-    written = (manifests.objects.get(PersistentVolumeClaim, f"{namespace}/{n}") for n in names)
-    later = [
-        claim
-        for claim in filter(None, written)
-        if not manifests.hook_rules.events(claim)
-        and plan.before.get(PersistentVolumeClaim, key_of(claim)) is None
-    ]
-    if issue.topic is not RiskTopic.UNUSABLE_CLAIM or not later:
+def _blame_later_claim(issue: Issue, hook: Hook, plan: ApplyPlan) -> Issue:
+    """Reword the issue if the hook lacks a claim that is only created with the other manifests.
+
+    Return any other issue unchanged.
+    """
+    later_claims = _claims_created_later(hook, plan)
+    if issue.topic is not RiskTopic.UNUSABLE_CLAIM or not later_claims:
         return issue
+    claim_name = later_claims[0].name
     origin = replace(
         origin_of(issue),
-        label=f"its claim {later[0].name} is only created after the hook",
+        label=f"its claim {claim_name} is only created after the hook",
         facts=HookBeforeClaim(hook.event),
-        suspects=tuple(suspects.claim_name(later[0].name)),
+        suspects=tuple(suspects.claim_name(claim_name)),
         cause=(),
     )
-    is_install = "pre-install" in manifests.hook_rules.events(hook.item)
+    # A first install, the earlier manifests (--base) or a real cluster shows that the claim is new.
+    is_install = "pre-install" in plan.manifests.hook_rules.events(hook.item)
     if is_install or plan.base is not None or not plan.before.assumed_nodes:
         return issue.with_origin(origin)
     doubt = Row(Label.UNSURE, "whether an earlier deploy has created the claim: use --base")
-    return _only_if(issue, replace(origin, rows=(*origin.rows, doubt)), "the claim is new")
+    return _as_conditional(issue, replace(origin, rows=(*origin.rows, doubt)), "the claim is new")
 
 
-def _only_if(issue: Issue, origin: RiskOrigin, condition: str) -> Issue:
+def _claims_created_later(hook: Hook, plan: ApplyPlan) -> list[PersistentVolumeClaim]:
+    """Return the hook's claims that are ordinary manifests, and not in the cluster yet."""
+    manifests = plan.manifests
+    claims: list[PersistentVolumeClaim] = []
+    for template in templates_of(hook.item):
+        for name in named_claims(template.spec):
+            claim = manifests.objects.get(PersistentVolumeClaim, f"{hook.item.namespace}/{name}")
+            if not claim or manifests.hook_rules.events(claim):  # a claim can be a hook too
+                continue
+            if plan.before.get(PersistentVolumeClaim, key_of(claim)) is None:
+                claims.append(claim)
+    return claims
+
+
+def _as_conditional(issue: Issue, origin: RiskOrigin, condition: str) -> Issue:
+    """Return the risk with the words of `origin`, as one that happens only if `condition` holds."""
     assert isinstance(issue, Risk)
     origin = replace(origin, headline=f"{origin.headline} if {condition}", cause=())
     return replace(issue.with_origin(origin), topic=RiskTopic.MAY_STOP, is_certain=False)
 
 
-def _after_manifests(analysis: NewPodAnalysis, hooks: Sequence[Hook]) -> Iterator[Issue]:
-    """Argo CD and helm --wait start such hooks after the rollouts. Otherwise they start at once."""
+def _issues_after_manifests(analysis: NewPodAnalysis, hooks: Sequence[Hook]) -> Iterator[Issue]:
+    """Yield the issues of a group of hooks that runs after the other manifests are applied.
+
+    Argo CD and `helm --wait` start such hooks after the rollouts have ended. Without --wait, Helm
+    starts them at once. So a lack of room that only the rollouts cause is not certain with Helm.
+    """
     applied = analysis.applied
-    at_once = late = _of_group(analysis, applied.rolled_out.after, hooks)
-    if late and applied.rolled_out is not applied and hooks[0].alone:
-        at_once = _of_group(analysis, applied.after, hooks)
-    unplaced = {origin_of(each).object for each in at_once if each.topic is RiskTopic.NO_NODE}
-    for issue in late:
-        if issue.topic is RiskTopic.NO_NODE and origin_of(issue).object not in unplaced:
-            yield _only_if(
+    after_rollouts = _simulate_group(analysis, applied.rolled_out.after, hooks)
+    before_rollouts = after_rollouts
+    has_rollouts = applied.rolled_out is not applied
+    is_helm_hook = hooks[0].alone  # only Helm runs its hooks one by one
+    if after_rollouts and has_rollouts and is_helm_hook:
+        before_rollouts = _simulate_group(analysis, applied.after, hooks)
+    unplaced_anyway = {
+        origin_of(issue).object for issue in before_rollouts if issue.topic is RiskTopic.NO_NODE
+    }
+    for issue in after_rollouts:
+        if issue.topic is RiskTopic.NO_NODE and origin_of(issue).object not in unplaced_anyway:
+            yield _as_conditional(
                 issue, origin_of(issue), "it starts after the rollouts, as with helm --wait"
             )
         else:
             yield issue
 
 
-def _of_group(analysis: NewPodAnalysis, start: Snapshot, hooks: Sequence[Hook]) -> list[Issue]:
-    events = {ObjectName.of(hook.item): hook.event for hook in hooks}
+def _simulate_group(
+    analysis: NewPodAnalysis, start: Snapshot, hooks: Sequence[Hook]
+) -> list[Issue]:
+    """Run hooks in the cluster `start`, and return their issues, each with its hook's event."""
+    event_by_name = {ObjectName.of(hook.item): hook.event for hook in hooks}
     phase = phase_of_hooks(hooks, analysis.applied.plan, start)
-    found = ((each, origin_of(each)) for each in issues_of_phase(phase, analysis))
-    return [
-        restated(each, headline=f"as a {events[origin.object]} hook, {origin.headline}")
-        for each, origin in found
-    ]
+    issues: list[Issue] = []
+    for issue in issues_of_phase(phase, analysis):
+        origin = origin_of(issue)
+        headline = f"as a {event_by_name[origin.object]} hook, {origin.headline}"
+        issues.append(restated(issue, headline=headline))
+    return issues

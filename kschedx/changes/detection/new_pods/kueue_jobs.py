@@ -1,4 +1,9 @@
-"""Replays Kueue for the workloads of the manifests: can their queues ever admit them?"""
+"""Replays Kueue for the workloads of the manifests: can their queues ever admit them?
+
+For example, a Job that asks for more GPUs than its ClusterQueue has would stay suspended forever.
+This module builds the Workload object that Kueue would create for each job, and diagnoses it like a
+real one. A job that only has to wait for its turn is not reported.
+"""
 
 from collections.abc import Collection, Iterator, Sequence
 from typing import Final
@@ -36,16 +41,18 @@ from kschedx.model.snapshot.kueue_settings import kueue_settings
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.kueue.results import KueueGap
 
-_TIMING: Final = (
+_TIMING_GAPS: Final = (
     KueueGap.ADMISSION_FAIR_SHARING,
     KueueGap.BLOCK_ADMISSION,
     KueueGap.UNREAD_HOLDERS,
 )
-"""The gaps that affect when a workload is admitted, but not whether it can be."""
+"""The limits of the replay that affect when a workload is admitted, but not whether it can be."""
 _JOB_RESOURCES: Final = ("JobSet", "RayCluster", "RayJob")
+"""The custom resources for which the pod sets of Kueue's Workload are worked out."""
 _NO_PODS: Final = (PodSet(count=0),)
 """The pod sets of a resource whose pods are unknown, so that only its queue is checked."""
-_LABEL_PLACES: Final = (("spec", "jobTemplate"), (), ("spec", "template"))
+_QUEUE_LABEL_PARENTS: Final = (("spec", "jobTemplate"), (), ("spec", "template"))
+"""The paths in a manifest whose `metadata` may have the label that names the queue."""
 
 
 class KueueJob(Record):
@@ -59,74 +66,101 @@ class KueueJob(Record):
 
     @property
     def has_pods(self) -> bool:
-        """Whether its pods are known. Those of most custom resources are not."""
+        """Whether the job's pods are known. The pods of most custom resources are not."""
         return any(pod_set.count for pod_set in self.evidence.workload.spec.pod_sets)
 
     def fit_in_any_flavor(self) -> NodeFit | None:
-        """Place a suspended Job's pods on empty nodes, as if its flavor tolerated every taint."""
+        """Return how a suspended Job's pods would fit the nodes in the best case.
+
+        This is for a job whose flavor is not known. A flavor may add tolerations, so the pods
+        tolerate every taint here, and the nodes have only their DaemonSets' pods. Return None if
+        the job is not suspended, if its flavors are known, or if nodes cannot be checked.
+        """
         evidence = self.evidence
         nodes = self.evidence.nodes
         if nodes is None or not self.suspended or evidence.assignment:
             return None
         pods = nodes.pods_of(evidence.workload, evidence.verdict.pod_sets, evidence.snapshot)
-        anywhere = [pod.with_spec(tolerations=(Toleration(operator="Exists"),)) for pod in pods]
+        tolerant_pods = [
+            pod.with_spec(tolerations=(Toleration(operator="Exists"),)) for pod in pods
+        ]
         running = (view.pod for view in nodes.cluster.pod_views().values())
-        return nodes.place(anywhere, (pod for pod in running if not is_one_per_node(pod)))
+        pods_to_remove = (pod for pod in running if not is_one_per_node(pod))
+        return nodes.place(tolerant_pods, pods_to_remove)
 
     def origin(self, headline: str, label: str) -> RiskOrigin:
-        """Return an origin that points at the label with its queue."""
+        """Return a problem of this job that is reported at the line of its queue label.
+
+        `headline` says what would happen, and `label` is the cause in a few words.
+        """
         fields = (
-            SuspectField((*above, "metadata", "labels", QUEUE_LABEL)) for above in _LABEL_PLACES
+            SuspectField((*parent, "metadata", "labels", QUEUE_LABEL))
+            for parent in _QUEUE_LABEL_PARENTS
         )
         return RiskOrigin(self.name, headline, label, suspects=tuple(fields), about="queue")
 
 
 class KueueJobs(Record, dict=True):
-    """The workloads that Kueue manages."""
+    """All workloads of the manifests that Kueue manages, with queries for their problems."""
 
     jobs: Sequence[KueueJob]
 
     @cached_property
     def judged(self) -> Collection[ObjectName]:
-        """The new workloads whose pods are placed here, with what their flavors add to them."""
+        """The new workloads that are never admitted, or whose pods this replay has placed on nodes.
+
+        The replay knows the node selectors and tolerations that a flavor adds to the pods, so its
+        answer replaces that of the ordinary simulation.
+        """
         new = (job for job in self.jobs if job.is_new)
         return {job.name for job in new if job.diagnosis.lasting or job.evidence.fit}
 
     def never_admitted(self) -> Iterator[RiskOrigin]:
         """Yield each workload that waits until somebody changes it or its queue."""
-        for job in (job for job in self.jobs if job.diagnosis.lasting):
+        for job in self.jobs:
+            if not job.diagnosis.lasting:
+                continue
             evidence = job.evidence
             diagnosis = job.diagnosis
-            each_pod = evidence.queued.integration.admits_each_pod
-            what = f"all pods of {job.name}" if each_pod else job.name
+            admits_each_pod = evidence.queued.integration.admits_each_pod
+            what = f"all pods of {job.name}" if admits_each_pod else job.name
             origin = job.origin(f"Kueue would not admit {what}", diagnosis.reason(evidence))
             rows = tuple(diagnosis.rows(evidence))
             yield replace(origin, rows=rows, facts=JobNotAdmitted(evidence, diagnosis))
 
     def without_nodes(self) -> Iterator[RiskOrigin]:
         """Yield each new workload that can get quota, but not nodes for all pods."""
-        for job in (job for job in self.jobs if job.is_new and not job.diagnosis.lasting):
+        for job in self.jobs:
+            if not job.is_new or job.diagnosis.lasting:
+                continue
             fit = job.evidence.fit or job.fit_in_any_flavor()
-            if fit is not None and fit.unplaced is not None and not fit.rescue_clause:
-                count = fit.wanted - fit.placed
-                flavors = in_flavors(job.evidence)
-                quota = [Row(Label.QUOTA, f"Kueue can admit it{flavors}")] if flavors else []
-                yield RiskOrigin(
-                    job.name,
-                    pods_would_not(count, fit.wanted, job.name, "get a node"),
-                    fit.reason,
-                    (*pending_summary(fit.unplaced, str(job.name)).rows, *quota),
-                    suspects=of_diagnosis(diagnose(fit.unplaced), fit.unplaced),
-                    amount=count,
-                )
+            # A rescue is a preemption, or a node that an autoscaler adds.
+            if fit is None or fit.unplaced is None or fit.rescue_clause:
+                continue
+            missing = fit.wanted - fit.placed
+            flavors = in_flavors(job.evidence)
+            quota_rows = [Row(Label.QUOTA, f"Kueue can admit it{flavors}")] if flavors else []
+            yield RiskOrigin(
+                job.name,
+                pods_would_not(missing, fit.wanted, job.name, "get a node"),
+                fit.reason,
+                (*pending_summary(fit.unplaced, str(job.name)).rows, *quota_rows),
+                suspects=of_diagnosis(diagnose(fit.unplaced), fit.unplaced),
+                amount=missing,
+            )
 
     def not_checked(self) -> Iterator[RiskOrigin]:
         """Yield each workload whose admission or nodes could not be decided."""
-        for job in (job for job in self.jobs if job.has_pods and not job.diagnosis.lasting):
+        for job in self.jobs:
+            if not job.has_pods or job.diagnosis.lasting:
+                continue
             evidence = job.evidence
             headline = f"the admission of {job.name} is not checked"
             gaps = [part for part in evidence.verdict.not_checked if part.decisive]
-            if gaps and all(part.gap in _TIMING or part.subject == "Workload" for part in gaps):
+            # Other Workloads that were not read affect only when this job gets its turn.
+            if gaps and all(
+                part.gap in _TIMING_GAPS or part.subject == "Workload" for part in gaps
+            ):
                 continue
             if isinstance(job.diagnosis, AdmissionNotChecked):
                 yield job.origin(headline, job.diagnosis.cause)
@@ -135,107 +169,154 @@ class KueueJobs(Record, dict=True):
                 yield job.origin(headline, "its pods were not placed on nodes")
 
 
-class _Submitted(Record):
+class _SubmittedJob(Record):
+    """A job of the manifests that goes into a queue, with what Kueue's Workload is made from."""
+
     name: ObjectName
     metadata: ObjectMeta
     pod_sets: Sequence[PodSet]
     target: Target | None = None
-    """None for a custom resource."""
+    """The job as a workload of the simulation; None for a custom resource."""
 
 
 def replay_kueue_jobs(applied: SimulatedApply) -> KueueJobs:
-    """Add a Workload for each workload that names a queue, and diagnose each."""
-    snapshot = _with_manifests(applied)
-    submitted = [*_submitted(applied, snapshot), *_submitted_resources(applied)]
-    planned = [planned_workload(s.name.kind, s.metadata, s.pod_sets, snapshot) for s in submitted]
-    kueue = KueueView(snapshot.with_objects(planned))
-    targets = (job.target for job in submitted if job.target and job.target.change == NEW)
-    simulated = [live.key for target in targets for live in applied.pods(target)]
-    plane = applied.control_plane
-    cluster = applied.world.cluster.without_pods(simulated)
-    scaling = plane.autoscaling
-    scale_up = (lambda c: scaling.of(c).answer) if scaling else None
-    nodes = NodeCheck(cluster, plane.scheduler_for, plane.server, scale_up)
+    """Create Kueue's Workload for each job of the manifests that has a queue, and diagnose it."""
+    snapshot = _with_written_kueue_objects(applied)
+    submitted = [*_submitted_workloads(applied, snapshot), *_submitted_resources(applied)]
+    workloads = [
+        planned_workload(job.name.kind, job.metadata, job.pod_sets, snapshot) for job in submitted
+    ]
+    kueue = KueueView(snapshot.with_objects(workloads))
+    nodes = _node_check(applied, submitted)
     jobs = []
-    for submission, workload in zip(submitted, planned, strict=True):
+    for submission, workload in zip(submitted, workloads, strict=True):
         item = submission.target.item if submission.target else None
         owner = Owner(submission.name.kind, submission.name.namespace, submission.name.name)
-        unmade = AdmissionEvidence(Queued(owner, None, Object(metadata=submission.metadata)), kueue)
         suspended = is_suspended(item)
-        if not is_managed(unmade) and not suspended:
-            continue
-        evidence = AdmissionEvidence(Queued(owner, workload, item), kueue, nodes, alone=True)
-        if (missing := NoWorkload.of(unmade)).remedy:
-            evidence = unmade
-        diagnosis = missing if missing.remedy else diagnose_admission(evidence)
+        # First ask whether Kueue would create a Workload at all.
+        queued = Queued(owner, None, Object(metadata=submission.metadata))
+        without_workload = AdmissionEvidence(queued, kueue)
+        if not is_managed(without_workload) and not suspended:
+            continue  # Kueue ignores this namespace, so the job simply runs
+        no_workload = NoWorkload.of(without_workload)
+        diagnosis: AdmissionDiagnosis
+        if no_workload.remedy:  # a known cause, such as a missing priority class
+            evidence = without_workload
+            diagnosis = no_workload
+        else:
+            # With `alone`, the pods need only fit once other jobs have ended.
+            evidence = AdmissionEvidence(Queued(owner, workload, item), kueue, nodes, alone=True)
+            diagnosis = diagnose_admission(evidence)
         is_new = submission.target is None or submission.target.change == NEW
         jobs.append(KueueJob(submission.name, evidence, diagnosis, is_new, suspended))
     return KueueJobs(jobs)
 
 
-def _with_manifests(applied: SimulatedApply) -> Snapshot:
-    """Return the cluster with the manifests' objects of Kueue, as its controllers leave them."""
+def _node_check(applied: SimulatedApply, submitted: Sequence[_SubmittedJob]) -> NodeCheck:
+    """Return the test of whether admitted pods fit the nodes, in the cluster after the apply."""
+    # The simulation has created the pods of these new jobs already. They must not count twice.
+    new_targets = (job.target for job in submitted if job.target and job.target.change == NEW)
+    simulated_keys = [live.key for target in new_targets for live in applied.pods(target)]
+    plane = applied.control_plane
+    cluster = applied.world.cluster.without_pods(simulated_keys)
+    autoscaling = plane.autoscaling
+    scale_up = (lambda view: autoscaling.of(view).answer) if autoscaling else None
+    return NodeCheck(cluster, plane.scheduler_for, plane.server, scale_up)
+
+
+def _with_written_kueue_objects(applied: SimulatedApply) -> Snapshot:
+    """Return the cluster with the ClusterQueues and AdmissionChecks of the manifests."""
     snapshot = applied.with_non_workloads
     manifests = applied.plan.manifests.objects
+    # A manifest has no status. Assume that the controller of a new check marks it as active.
     active = api.KueueStatus((api.KueueCondition("Active", "True"),))
-    checks = manifests.all(api.AdmissionCheck).items()
-    new = (replace(c, status=active) for k, c in checks if not applied.before.get(type(c), k))
-    return snapshot.with_objects((*manifests.all(api.ClusterQueue).values(), *new))
+    new_checks = (
+        replace(check, status=active)
+        for key, check in manifests.all(api.AdmissionCheck).items()
+        if not applied.before.get(type(check), key)
+    )
+    return snapshot.with_objects((*manifests.all(api.ClusterQueue).values(), *new_checks))
 
 
-def _submitted(applied: SimulatedApply, snapshot: Snapshot) -> Iterator[_Submitted]:
+def _submitted_workloads(applied: SimulatedApply, snapshot: Snapshot) -> Iterator[_SubmittedJob]:
     """Yield the pods and workloads of the manifests that Kueue would put in a queue."""
     manifests = applied.plan.manifests
-    enabled = (kueue_settings(snapshot) or api.KueueSettings()).integrations.frameworks
-    crons = {ObjectName.of(c): c.spec.job_template.metadata for c in manifests.cron_jobs}
+    frameworks = (kueue_settings(snapshot) or api.KueueSettings()).integrations.frameworks
+    job_metadata_by_cron_job = {
+        ObjectName.of(cron_job): cron_job.spec.job_template.metadata
+        for cron_job in manifests.cron_jobs
+    }
     for target in applied.targets:
         name = target.shown
         item = target.item
         workload = target.workload
         integration = integration_of(name.kind)
+        # Kueue suspends a job as a whole. For other kinds, it holds back the pods with a gate.
         is_job = integration_of(item.kind_name).suspends
-        is_enabled = not enabled or integration.framework in enabled
-        if not (integration.framework and is_enabled) or (target.before and name.kind == "Pod"):
+        is_enabled = not frameworks or integration.framework in frameworks
+        is_existing_pod = target.before and name.kind == "Pod"
+        if not (integration.framework and is_enabled) or is_existing_pod:
             continue
-        stated = crons.get(name, item.metadata)
+
+        metadata = job_metadata_by_cron_job.get(name, item.metadata)
         if is_job and workload and target.before:
             if not workload.suspended:
                 continue  # it has been admitted, and does not run again
             workload = manifests.objects.get(type(workload), key_of(workload)) or workload
-            stated = workload.metadata
-        labels = stated.labels if is_job else target.template.metadata.labels | stated.labels
-        local = snapshot.get(LocalQueue, f"{name.namespace}/{labels.get(QUEUE_LABEL, 'default')}")
-        queue = snapshot.get(api.ClusterQueue, local.spec.cluster_queue) if local else None
+            metadata = workload.metadata
+        labels = metadata.labels if is_job else target.template.metadata.labels | metadata.labels
+
+        # A job without the label goes to the LocalQueue "default", if its namespace has one.
+        local_queue_name = labels.get(QUEUE_LABEL, "default")
+        local_queue = snapshot.get(LocalQueue, f"{name.namespace}/{local_queue_name}")
         pod_set = pod_set_of(workload) if workload else PodSet(template=target.template)
-        if not (QUEUE_LABEL in labels or (is_job and local)) or not pod_set.count:
+        has_queue = QUEUE_LABEL in labels or (is_job and local_queue)
+        if not has_queue or not pod_set.count:
             continue
-        groups = queue.spec.resource_groups if queue else ()
-        if integration.admits_each_pod and any(group.flavors[1:] for group in groups):
+        if integration.admits_each_pod and _has_several_flavors(local_queue, snapshot):
             pod_set = replace(pod_set, min_count=1)  # each pod may get another flavor
         elif integration.admits_each_group:
             pod_set = PodSet(count=0)  # only the queue is checked
-        metadata = replace(stated, name=name.name, namespace=name.namespace, labels=labels)
-        yield _Submitted(name, metadata, [pod_set], target)
+        metadata = replace(metadata, name=name.name, namespace=name.namespace, labels=labels)
+        yield _SubmittedJob(name, metadata, [pod_set], target)
 
 
-def _submitted_resources(applied: SimulatedApply) -> Iterator[_Submitted]:
+def _has_several_flavors(local_queue: LocalQueue | None, snapshot: Snapshot) -> bool:
+    """Return whether the ClusterQueue behind a LocalQueue offers a resource in several flavors."""
+    if not local_queue:
+        return False
+    cluster_queue = snapshot.get(api.ClusterQueue, local_queue.spec.cluster_queue)
+    groups = cluster_queue.spec.resource_groups if cluster_queue else ()
+    return any(len(group.flavors) > 1 for group in groups)
+
+
+def _submitted_resources(applied: SimulatedApply) -> Iterator[_SubmittedJob]:
+    """Yield the custom resources of the manifests that name a queue, such as a RayJob."""
     manifests = applied.plan.manifests
     for change in applied.plan.resources:
         item = change.written[0]
         if QUEUE_LABEL not in item.metadata.labels:
             continue
-        is_known = "{{" not in repr(item.spec) and not any(item.unreadable_paths())
-        is_known &= item.kind in _JOB_RESOURCES and not item.value("clusterSelector")
+        # "{{" begins a placeholder that is not filled in yet.
+        is_readable = "{{" not in repr(item.spec) and not any(item.unreadable_paths())
+        # A RayJob with a clusterSelector runs on an existing Ray cluster.
+        has_own_pods = item.kind in _JOB_RESOURCES and not item.value("clusterSelector")
         # Kueue resumes a suspended resource when it admits it.
         resumed = replace(item, spec={**item.spec, "suspend": None})
-        sets = pod_sets_of([resumed], whole_of(item)) if is_known else ()
-        pod_sets = [PodSet(s.place.name, s.replicas, template=s.template) for s in sets]
-        yield _Submitted(change.shown, item.metadata, pod_sets or _NO_PODS)
-    for custom in (resource for resource in manifests.custom if QUEUE_LABEL in resource.labels):
+        parts = pod_sets_of([resumed], whole_of(item)) if is_readable and has_own_pods else ()
+        pod_sets = [
+            PodSet(part.place.name, part.replicas, template=part.template) for part in parts
+        ]
+        yield _SubmittedJob(change.shown, item.metadata, pod_sets or _NO_PODS)
+
+    # These are of kinds that kschedx does not know, so only their queue can be checked.
+    for custom in manifests.custom:
+        if QUEUE_LABEL not in custom.labels:
+            continue
         try:
             labels = convert({"labels": custom.labels}, ObjectMeta).labels
         except WrongTypeError:
             continue  # it is reported as a custom resource that is not checked
         name = ObjectName(custom.kind, custom.namespace, custom.name)
         metadata = ObjectMeta(name.name, name.namespace, labels=labels)
-        yield _Submitted(name, metadata, _NO_PODS)
+        yield _SubmittedJob(name, metadata, _NO_PODS)

@@ -1,4 +1,9 @@
-"""The pods and hooks that the API server would not create."""
+"""Finds the pods and hooks of the manifests that the API server would not create.
+
+The API server may accept a Deployment and still refuse its pods, for example because of a
+ResourceQuota or a missing PriorityClass. Each result is a `RiskOrigin`: the written object, with a
+headline, the cause, and the fields that may be at fault (`suspects`).
+"""
 
 from collections.abc import Iterator
 
@@ -21,14 +26,19 @@ from kschedx.model.ecosystem.deploy_tools import ARGO_CD
 
 
 def refused_pods(analysis: NewPodAnalysis) -> Iterator[Obstacle]:
-    """Yield the workloads whose pods are refused. Only the first refusal of each has facts."""
+    """Yield the workloads whose pods are refused, and then the hooks that cannot be created."""
     applied = analysis.applied
-    over_quota = _pods_over_quota(analysis.new_pods.applied)
-    by_change = (each for each in over_quota if each.object not in analysis.without_room_anyway)
-    refused = (*_invalid_pods(applied), *by_change)
-    workloads = {t.shown: t for t in applied.targets if t.workload}
-    for origin in sorted(refused, key=lambda each: (str(each.object), each.about)):
-        target = workloads.pop(origin.object, None)
+    # Leave out the CronJobs that were over their quota before the change too.
+    newly_over_quota = (
+        origin
+        for origin in _pods_over_quota(analysis.new_pods.applied)
+        if origin.object not in analysis.without_room_anyway
+    )
+    refused = (*_invalid_pods(applied), *newly_over_quota)
+    unreported = {target.shown: target for target in applied.targets if target.workload}
+    for origin in sorted(refused, key=lambda origin: (str(origin.object), origin.about)):
+        # The search for fixes starts from `facts`, which only a workload's first refusal gets.
+        target = unreported.pop(origin.object, None)
         facts = PodsNotCreated(applied, target) if target else None
         yield RiskTopic.POD_REFUSED, replace(origin, facts=facts)
     for origin in _existing_hooks(applied.plan):
@@ -40,7 +50,9 @@ def _invalid_pods(applied: SimulatedApply) -> Iterator[RiskOrigin]:
     for target in applied.targets:
         for refusal in applied.scenario.refused.get(target.shown, ()):
             pods = "" if target.is_bare_pod else "the pods of "
-            is_old = target.change == SAME  # a finding of --base must not hide that of a change
+            # An old refusal gets another `about`. Otherwise the same finding for the earlier
+            # manifests (--base) would hide the refusal of a changed workload.
+            is_old = target.change == SAME
             refuses = "still refuses" if is_old else "would refuse"
             yield RiskOrigin(
                 target.shown,
@@ -55,8 +67,10 @@ def _invalid_pods(applied: SimulatedApply) -> Iterator[RiskOrigin]:
 
 
 def _pods_over_quota(applied: SimulatedApply) -> Iterator[RiskOrigin]:
+    """Report new pods that the API server refused during the simulation, as a full quota does."""
     world = applied.world
     for target in applied.new_or_scaled:
+        # A bare pod has no controller that would record the refusal, so look it up again.
         if isinstance(target.item, Pod) and not applied.pods(target):
             pod = world.cluster.view(world.admission.admit_pod(target.item))
             refusal = world.admission.quota_refusal(pod)
@@ -68,27 +82,30 @@ def _pods_over_quota(applied: SimulatedApply) -> Iterator[RiskOrigin]:
                 suspects=suspects.of_quota(target.item.spec, refusal.resource) if refusal else (),
                 about="quota",
             )
-        for owner, why in sorted(world.blocked.reasons.items()):
-            if target.owner in (owner, world.store.owner_of(owner)):
-                missing = wanted_pods(applied, target) - len(applied.pods(target))
-                wanted, noun = counted_pods(applied, target, applied.pods(target))
-                effect = f"{part_of(missing, wanted, noun)} cannot be created"
-                count = suspects.replicas(wanted) if missing < wanted else ()
-                fields = suspects.of_refusal(why)
-                if isinstance(why, QuotaRefusal) and why.need:
-                    fields = (*count, *suspects.of_quota(target.template.spec, why.resource))
-                yield RiskOrigin(
-                    target.shown,
-                    pods_would_not(missing, wanted, target.shown, "be created", noun),
-                    refusal_reason(why),
-                    tuple(refusal_rows(why, missing)),
-                    suspects=fields,
-                    about="quota",
-                    amount=missing,
-                    effect=effect,
-                    cause=(why.message,),
-                    blames_other_object=isinstance(why, QuotaRefusal),
-                )
+        for controller, why in sorted(world.blocked.reasons.items()):
+            # The blocked controller may be a ReplicaSet that the written Deployment owns.
+            if target.owner not in (controller, world.store.owner_of(controller)):
+                continue
+            missing = wanted_pods(applied, target) - len(applied.pods(target))
+            wanted, noun = counted_pods(applied, target, applied.pods(target))
+            effect = f"{part_of(missing, wanted, noun)} cannot be created"
+            # If some pods are created, there may just be too many replicas.
+            replica_fields = suspects.replicas(wanted) if missing < wanted else ()
+            fields = suspects.of_refusal(why)
+            if isinstance(why, QuotaRefusal) and why.need:  # 0 if a required request is missing
+                fields = (*replica_fields, *suspects.of_quota(target.template.spec, why.resource))
+            yield RiskOrigin(
+                target.shown,
+                pods_would_not(missing, wanted, target.shown, "be created", noun),
+                refusal_reason(why),
+                tuple(refusal_rows(why, missing)),
+                suspects=fields,
+                about="quota",
+                amount=missing,
+                effect=effect,
+                cause=(why.message,),
+                blames_other_object=isinstance(why, QuotaRefusal),
+            )
 
 
 def _existing_hooks(plan: ApplyPlan) -> Iterator[RiskOrigin]:
@@ -97,14 +114,18 @@ def _existing_hooks(plan: ApplyPlan) -> Iterator[RiskOrigin]:
     Helm 3 always tries to create the Job, which fails. Other tools apply it instead, which has
     no effect if the Job has succeeded and is unchanged.
     """
-    applies = plan.release.server_side or plan.manifests.hook_rules.deploy_tool is ARGO_CD
+    tool_applies_hooks = (
+        plan.release.server_side or plan.manifests.hook_rules.deploy_tool is ARGO_CD
+    )
     for hook in plan.manifests.hooks:
-        earlier = plan.earlier_run(hook)
-        if earlier is None:
+        earlier_job = plan.earlier_run(hook)
+        if earlier_job is None:
             continue
         write = plan.sync.write_of(hook.item)
-        is_changed = write and any(each.needs_recreation for each in write.refusals)
-        if is_changed or not (applies and earlier.run_counts.succeeded):
-            name = ObjectName.of(earlier)
+        changes_immutable_field = write and any(
+            refusal.needs_recreation for refusal in write.refusals
+        )
+        if changes_immutable_field or not (tool_applies_hooks and earlier_job.run_counts.succeeded):
+            name = ObjectName.of(earlier_job)
             why = "it still exists from an earlier run, and its delete policy keeps it"
             yield RiskOrigin(name, f"as a {hook.event} hook, {name} would not be created", why)

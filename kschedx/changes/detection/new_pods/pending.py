@@ -1,9 +1,14 @@
-"""The result of the simulation for the pods of new and scaled-up workloads."""
+"""Finds out why pods of new and scaled-up workloads do not run after an apply of manifests.
+
+The simulation has created the pods and run the scheduler. This module sorts the pods that are left
+by their problem, such as no node or a volume that is attached elsewhere, and words it: "2 of 5 pods
+of Deployment shop/web would not get a node". A `Target` is one workload of the manifests, and a
+`RiskOrigin` is the report of a problem with it.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from itertools import islice
 from typing import TYPE_CHECKING
 
 from kschedx.base.record import Record, cached_property
@@ -58,7 +63,8 @@ class PendingPods(Record):
         if held is None or situation is Situation.REJECTED_BEFORE_NODES:
             return ""
         if isinstance(held.causes[0], SchedulerNotServed):
-            return held.causes[0].sentence()  # its diagnosis is about what a real pod has recorded
+            # The diagnosis of this case speaks of what a real pod has recorded, and there is none.
+            return held.causes[0].sentence()
         return self.first.reason
 
     @property
@@ -68,14 +74,14 @@ class PendingPods(Record):
 
 
 class PodsWithoutNode(RiskFacts):
-    """New pods that the scheduler rejects."""
+    """New pods that the scheduler rejects, with what the search for fixes needs to know of them."""
 
     applied: SimulatedApply
     pending: PendingPods
     not_created: int
-    """The number of further pods like them that need a node too."""
+    """The number of the workload's pods that do not exist yet, and will need a node too."""
     alike: Sequence[Target] = ()
-    """The other written workloads whose pods it rejects with the same diagnosis."""
+    """The other written workloads whose pods the scheduler rejects with the same diagnosis."""
 
 
 class PartlySimulated(Record):
@@ -98,6 +104,7 @@ class BlockedVolume(Record):
     wanted: int
 
     def origin(self) -> RiskOrigin:
+        """Return the report that the workload's pods would not start."""
         name = self.target.shown
         claim = self.volume.claim
         return RiskOrigin(
@@ -118,7 +125,7 @@ class BlockedVolume(Record):
             yield Row(Label.USED_BY, f"{format_count(volume.pod_count, 'pod')} on {volume.node}")
         else:
             yield Row(Label.FOUND, f"it stays attached to {volume.node}")
-        if volume.driver:
+        if volume.driver:  # only set if it is unknown whether the driver attaches volumes
             yield Row(Label.UNSURE, f"whether {volume.driver} can attach it to two nodes")
         else:
             yield Row(Label.WHY, "only one node can use it at a time (Multi-Attach error)")
@@ -132,10 +139,11 @@ class NewPods(Record, dict=True):
 
     @cached_property
     def pending(self) -> Sequence[PendingPods]:
+        """The pods that have no node, with one entry for each workload that has such pods."""
         return [
             self._diagnose(target, pods)
             for target in self.applied.new_or_scaled
-            if (pods := self._without_node(target))
+            if (pods := self._pods_without_node(target))
         ]
 
     @property
@@ -145,7 +153,7 @@ class NewPods(Record, dict=True):
         world = self.applied.world
         for target in applied.new_or_scaled:
             pods = applied.pods(target) if world.count_unsimulated_pods(target.owner) else []
-            if pods and not self._without_node(target):
+            if pods and not self._pods_without_node(target):
                 capacity = room_on_empty_nodes(world, pods[0].view)
                 yield PartlySimulated(target, len(pods), wanted_pods(applied, target), capacity)
 
@@ -158,12 +166,12 @@ class NewPods(Record, dict=True):
         applied = self.applied
         world = self.applied.world
         for target in applied.new_or_scaled:
-            volumes = [
-                attached[0]
-                for live in applied.pods(target)
-                if live.node
-                and (attached := world.attachments.attached_elsewhere(live.pod, world.snapshot))
-            ]
+            volumes: list[AttachedElsewhere] = []  # one for each blocked pod
+            for live in applied.pods(target):
+                if not live.node:
+                    continue
+                if attached := world.attachments.attached_elsewhere(live.pod, world.snapshot):
+                    volumes.append(attached[0])
             if volumes:
                 yield BlockedVolume(target, volumes[0], len(volumes), wanted_pods(applied, target))
 
@@ -172,40 +180,49 @@ class NewPods(Record, dict=True):
         """The workloads with a new pod that has a node and may never start, with the reason."""
         world = self.applied.world
         for target in self.applied.new_or_scaled:
-            if not self._without_node(target):
-                reasons = (world.doubts.get(live.uid) for live in self._new(target))
-                yield from ((target, why) for why in islice(filter(None, reasons), 1))
+            if self._pods_without_node(target):
+                continue
+            reasons = (world.doubts.get(live.uid) for live in self._created_pods(target))
+            if why := next(filter(None, reasons), None):
+                yield target, why
 
     @property
     def never_started(self) -> Iterator[tuple[Target, Sequence[StartObstacle]]]:
-        """The workloads with new pods that have a node and never start, with what each lacks."""
-        obstacles = self.applied.world.cannot_start
+        """The workloads with new pods that have a node and never start, with one obstacle a pod."""
+        obstacle_by_uid = self.applied.world.cannot_start
         for target in self.applied.new_or_scaled:
-            found = filter(None, (obstacles.get(live.uid) for live in self._new(target)))
-            # A DaemonSet's pod for a node that is down waits for that node, whatever its manifest.
-            is_agent = target.workload is not None and target.workload.one_per_node
-            of_node = NeedKind.NODE, NeedKind.NETWORK
-            if reasons := [each for each in found if not (is_agent and each.need in of_node)]:
-                yield target, reasons
+            is_daemon_set = target.workload is not None and target.workload.one_per_node
+            obstacles: list[StartObstacle] = []
+            for live in self._created_pods(target):
+                obstacle = obstacle_by_uid.get(live.uid)
+                if not obstacle:
+                    continue
+                # A DaemonSet's pod on a broken node waits for that node, whatever its manifest is.
+                if not (is_daemon_set and obstacle.need in (NeedKind.NODE, NeedKind.NETWORK)):
+                    obstacles.append(obstacle)
+            if obstacles:
+                yield target, obstacles
 
-    def _new(self, target: Target) -> Iterator[LivePod]:
-        first = self.applied.world.initial
-        return (live for live in self.applied.pods(target) if not first.has(live))
+    def _created_pods(self, target: Target) -> Iterator[LivePod]:
+        """Return the workload's pods that did not exist before the simulation."""
+        initial = self.applied.world.initial
+        return (live for live in self.applied.pods(target) if not initial.has(live))
 
     def without_nodes(self, workloads: Iterable[PendingPods]) -> Iterator[RiskOrigin]:
-        return map(self._without_nodes, workloads)
+        """Return, for each of `workloads`, the report of how many pods get no node, and why."""
+        return map(self._explain_pending, workloads)
 
-    def _without_nodes(self, pending: PendingPods) -> RiskOrigin:
+    def _explain_pending(self, pending: PendingPods) -> RiskOrigin:
         from kschedx.changes.detection.new_pods.diagnosed_pod import cause_rows
         from kschedx.diagnosis.explain.investigation import investigate
         from kschedx.diagnosis.explain.obstacles import Obstacles, obstacles_of
 
         target = pending.target
-        first = pending.first
+        first_pod = pending.first
         wanted = wanted_pods(self.applied, target)
         missing = len(pending.pods)
         workload = target.workload
-        not_created = _not_created_yet(self.applied, pending, wanted)
+        not_created = _count_not_created(self.applied, pending, wanted)
         if workload is not None and workload.one_per_node:
             nodes = f"{missing} of {format_count(wanted, 'node')}"
             effect = f"its pod does not fit {nodes}"
@@ -217,59 +234,79 @@ class NewPods(Record, dict=True):
             pods = "the pod" if workload is None else part_of(missing, wanted, noun)
             effect = f"{pods} {inflect(missing, 'gets', 'get')} no node"
             headline = pods_would_not(missing, wanted, target.shown, "get a node", noun)
-        found = investigate(with_autoscaler(first.evidence, self.applied.world))
-        obstacles = obstacles_of(found.evidence) or Obstacles()
-        causes = tuple(cause_rows(obstacles.blockers, found.evidence))
-        blockers = tuple((each.subject, each.nodes, each.short_by) for each in obstacles.blockers)
-        fields = first.suspects
-        count = suspects.replicas(wanted)
+
+        # The first pod stands for all, and is explained like a real Pending pod.
+        investigation = investigate(with_autoscaler(first_pod.evidence, self.applied.world))
+        obstacles = obstacles_of(investigation.evidence) or Obstacles()
+        detail_rows = tuple(cause_rows(obstacles.blockers, investigation.evidence))
+        blockers = tuple(
+            (blocker.subject, blocker.nodes, blocker.short_by) for blocker in obstacles.blockers
+        )
+
+        # Of these fields, the first that the manifest has is reported.
+        fields = first_pod.suspects
+        replica_fields = suspects.replicas(wanted)
         if missing < wanted:  # some pods get a node, so there may just be too many
-            fields = (*count, *fields) if target.change == SCALED else (*fields, *count)
+            if target.change == SCALED:
+                fields = (*replica_fields, *fields)
+            else:
+                fields = (*fields, *replica_fields)
         return RiskOrigin(
             target.shown,
             headline,
-            found.reason or first.reason,
-            (*found.rows, *self._manifest_rows(pending, missing), *causes),
-            facts=PodsWithoutNode(self.applied, pending, not_created, self._alike(pending)),
+            investigation.reason or first_pod.reason,
+            (*investigation.rows, *self._manifest_rows(pending, missing), *detail_rows),
+            facts=PodsWithoutNode(
+                self.applied, pending, not_created, self._others_with_same_diagnosis(pending)
+            ),
             suspects=fields,
             amount=missing,
             effect=effect,
-            cause=(found.shared_reason, *(row.text for row in causes)),
-            shared_cause=(found.shared_cause, blockers),
+            # Workloads with equal values in these two fields are reported together.
+            cause=(investigation.shared_reason, *(row.text for row in detail_rows)),
+            shared_cause=(investigation.shared_cause, blockers),
         )
 
-    def _alike(self, pending: PendingPods) -> list[Target]:
+    def _others_with_same_diagnosis(self, pending: PendingPods) -> list[Target]:
         code = pending.first.diagnosis.code
-        others = (each for each in self.pending if each.target is not pending.target)
+        others = (other for other in self.pending if other.target is not pending.target)
         return [
-            each.target for each in others if each.rejected and each.first.diagnosis.code == code
+            other.target
+            for other in others
+            if other.rejected and other.first.diagnosis.code == code
         ]
 
     def _manifest_rows(self, pending: PendingPods, missing: int) -> Iterator[Row]:
-        """Yield what the diagnosis of one pod does not show. `missing` pods get no node."""
+        """Yield notes that the diagnosis of a single pod cannot give.
+
+        `missing` is the number of pods that get no node, including those that do not exist yet.
+        """
         target = pending.target
         shortage = pending.first.evidence.shortage
-        if shortage is not None and self._takes_room(shortage, target):
+        if shortage is not None and self._others_take_room(shortage, target):
             yield Row(Label.NOTE, "other new pods of these manifests take part of the room")
         if target.workload and target.workload.has_ordinals and len(pending.pods) != missing:
             names = join_names([live.pod.name for live in pending.pods])
             verb = inflect(len(pending.pods), "is", "are")
             yield Row(Label.NOTE, f"the other pods are only created once {names} {verb} Ready")
 
-    def _takes_room(self, shortage: Shortage, checked: Target) -> bool:
-        """Return whether new pods of other workloads help to fill the nodes."""
+    def _others_take_room(self, shortage: Shortage, target: Target) -> bool:
+        """Return whether new pods of other workloads help to fill the nodes that `target` needs."""
+        if shortage.too_small:
+            return False  # the pod would not fit without them either
         applied = self.applied
-        others = (target for target in applied.new_or_scaled if target.owner != checked.owner)
-        pods = (live for target in others for live in applied.pods(target))
-        return not shortage.too_small and any(
+        others = (other for other in applied.new_or_scaled if other.owner != target.owner)
+        pods = (live for other in others for live in applied.pods(other))
+        return any(
             live.node in shortage.nodes and applied.before.get(Pod, live.key) is None
             for live in pods
         )
 
-    def _without_node(self, target: Target) -> list[LivePod]:
+    def _pods_without_node(self, target: Target) -> list[LivePod]:
         return [live for live in self.applied.pods(target) if not live.node and not live.terminal]
 
     def _diagnose(self, target: Target, pods: Sequence[LivePod]) -> PendingPods:
+        """Find out why the first of a workload's Pending pods has no node."""
         from kschedx.changes.detection.new_pods.diagnosed_pod import DiagnosedPod
 
         world = self.applied.world
@@ -277,10 +314,12 @@ class NewPods(Record, dict=True):
         scheduler = self.applied.control_plane.scheduler_for(first.pod)
         cluster = world.cluster
         workload = target.workload
-        # Without the object, a new workload of a custom kind would be taken for an operator.
+        # If the cluster lacked a new workload of a custom kind, such as an Argo Rollout, the
+        # diagnosis would take the pod's owner for an operator's resource.
         if workload is not None and (kind := BY_NAME.get(workload.kind_name)) and kind.custom:
             is_new = self.applied.before.get(type(workload), key_of(workload)) is None
-            cluster = cluster.with_objects([workload]) if is_new else cluster
+            if is_new:
+                cluster = cluster.with_objects([workload])
         diagnosed = DiagnosedPod.of(first.view, cluster, scheduler)
         unknown_reason = (
             not_checked_in(world).get(first.key)
@@ -296,30 +335,33 @@ def wanted_pods(applied: SimulatedApply, target: Target) -> int:
 
 
 def counted_pods(
-    applied: SimulatedApply, target: Target, fine: Iterable[LivePod]
+    applied: SimulatedApply, target: Target, healthy: Iterable[LivePod]
 ) -> tuple[int, str]:
-    """Return the total and the noun for a headline about the pods that are not among `fine`.
+    """Return the total and the noun for a phrase such as "2 of 5 pods" about a workload.
 
-    For an operator's resource, these are the sets with such pods, as in "5 mon pods".
+    `healthy` are the pods without a problem. For an operator's custom resource, only the roles
+    that have a pod with a problem are counted, as in "2 of 5 mon pods" for a Ceph cluster.
     """
     for change in applied.plan.resources:
-        if change.sizes and change.shown == target.shown:
-            return change.peers({live.pod.name for live in fine})
-        if change.unsimulated and change.shown == target.shown:
+        if change.shown != target.shown:
+            continue
+        if change.sizes:
+            return change.peers({live.pod.name for live in healthy})
+        if change.unsimulated:
             return wanted_pods(applied, target) + sum(change.unsimulated.values()), "pod"
     return wanted_pods(applied, target), "pod"
 
 
-def _unsimulated(applied: SimulatedApply, pending: PendingPods) -> int:
+def _count_unsimulated(applied: SimulatedApply, pending: PendingPods) -> int:
     """Return the number of further pods like the pending ones, which are too many to simulate."""
     target = pending.target
     names = [live.pod.name for live in pending.pods]
-    changes = (each for each in applied.plan.resources if each.shown == target.shown)
-    operated = sum(change.unsimulated_like(names) for change in changes)
-    return operated + applied.world.count_unsimulated_pods(target.owner)
+    changes = (resource for resource in applied.plan.resources if resource.shown == target.shown)
+    of_operator = sum(change.unsimulated_like(names) for change in changes)
+    return of_operator + applied.world.count_unsimulated_pods(target.owner)
 
 
-def _not_created_yet(applied: SimulatedApply, pending: PendingPods, wanted: int) -> int:
+def _count_not_created(applied: SimulatedApply, pending: PendingPods, wanted: int) -> int:
     """Return how many of the workload's `wanted` pods the simulation has not created.
 
     A StatefulSet creates no further pods while one is Pending. Other workloads may have too many
@@ -327,7 +369,7 @@ def _not_created_yet(applied: SimulatedApply, pending: PendingPods, wanted: int)
     """
     target = pending.target
     if target.workload is None or not target.workload.has_ordinals:
-        return _unsimulated(applied, pending)
+        return _count_unsimulated(applied, pending)
     if target.owner in applied.world.blocked.reasons:
-        return 0
-    return max(wanted - len(applied.pods(target)), _unsimulated(applied, pending))
+        return 0  # the API server refuses the other pods, which is reported separately
+    return max(wanted - len(applied.pods(target)), _count_unsimulated(applied, pending))

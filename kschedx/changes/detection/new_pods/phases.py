@@ -1,4 +1,10 @@
-"""The result for the new pods alone: of manifests, of a group of hooks, or of a run's stage."""
+"""Collects what happens to the new pods of one apply, for the detectors of risks.
+
+The modules of this folder each answer one question about those pods, and `result_of_pods` puts
+their answers into a `ChangeResult`. It serves for the manifests as a whole, and also for a "phase":
+a part that a tool applies and awaits on its own, such as a group of Helm hooks or one stage of an
+Argo Workflow.
+"""
 
 from kschedx.changes.deploy.manifests.plan import ApplyPlan
 from kschedx.changes.deploy.manifests.simulated import ManifestApply
@@ -18,23 +24,29 @@ def result_of_pods(analysis: NewPodAnalysis) -> ChangeResult:
     """Return what keeps new pods from being created, placed or started, and whom they evict."""
     applied = analysis.applied
     as_it_stands = analysis.options.as_it_stands
-    starts = new_start_obstacles(
+    start_obstacles = new_start_obstacles(
         applied.targets, applied.start_obstacles, as_it_stands=as_it_stands
     )
-    invalid = {t.shown for t in applied.targets if t.rollable and has_invalid_template(t.rollable)}
+    # With an invalid template, the API server refuses the workload itself ("Refused"). Otherwise
+    # it stores the workload, and refuses only its pods ("Stuck").
+    invalid = {
+        target.shown
+        for target in applied.targets
+        if target.rollable and has_invalid_template(target.rollable)
+    }
     refused = list(refused_pods(analysis))
+    refused_workloads = [(topic, origin) for topic, origin in refused if origin.object in invalid]
+    refused_only_pods = [
+        (topic, origin) for topic, origin in refused if origin.object not in invalid
+    ]
     return ChangeResult(
-        AssessmentOptions(looks_ahead=False),
-        find_issues,
-        [applied],
-        (),
-        start_obstacles=tuple(starts),
-        refusals=[each for each in refused if each[1].object in invalid],
-        obstacles=(
-            *(each for each in refused if each[1].object not in invalid),
-            *unplaced_pods(analysis),
-            *unstartable_pods(analysis),
-        ),
+        options=AssessmentOptions(looks_ahead=False),
+        detect=find_issues,
+        runs=[applied],
+        effects=(),
+        start_obstacles=tuple(start_obstacles),
+        refusals=refused_workloads,
+        obstacles=(*refused_only_pods, *unplaced_pods(analysis), *unstartable_pods(analysis)),
         preemptions=tuple(preempting_pods(analysis)),
         unknowns=tuple(doubts_about_pods(analysis)),
         placement=applied.for_new_pods.result,
@@ -42,8 +54,11 @@ def result_of_pods(analysis: NewPodAnalysis) -> ChangeResult:
 
 
 def issues_of_phase(phase: ApplyPlan, analysis: NewPodAnalysis) -> list[Issue]:
-    """Apply a group of hooks or a stage as a change of its own, and return its pods' issues."""
+    """Simulate a phase as an apply of its own, and return the issues of its workloads.
+
+    `analysis` is that of all manifests. Only its control plane and its options are used.
+    """
     applied = ManifestApply.of(phase, analysis.applied.control_plane).simulate()
-    found = result_of_pods(NewPodAnalysis(applied, analysis.options)).issues
+    issues = result_of_pods(NewPodAnalysis(applied, analysis.options)).issues
     names = {target.shown for target in phase.targets}
-    return [each for each in found if each.origin and each.origin.object in names]
+    return [issue for issue in issues if issue.origin and issue.origin.object in names]

@@ -1,4 +1,9 @@
-"""The new pods, rollouts and Volcano jobs that get their nodes by evicting other pods."""
+"""Finds the new pods, rollouts and Volcano jobs that get their nodes by evicting other pods.
+
+A workload with a high PriorityClass may deploy without trouble, while the scheduler preempts the
+pods of other workloads for it. The result is a `RiskOrigin`, which blames the written workload and
+names the victims. An `Effect` says how many Ready pods one affected workload keeps.
+"""
 
 from collections.abc import Iterable, Iterator, Sequence
 
@@ -28,103 +33,119 @@ from kschedx.replay.simulate.outcome import Outcome
 
 def preempting_pods(analysis: NewPodAnalysis) -> Iterator[RiskOrigin]:
     """Yield each written workload whose new pods evict others."""
-    yield from _of_new_pods(analysis.new_pods)
+    yield from _preemptions_by_new_pods(analysis.new_pods)
     for job in analysis.volcano_jobs:
+        # A job whose state is a finding does not start, and is reported for that.
         if job.group is not None and not job.group.state.finding and job.group.evicted:
             headline = f"{job.name} would evict {join_few_names(job.group.evicted)}"
             rows = tuple(map(_victim_row, job.group.evicted))
             yield RiskOrigin(job.name, headline, rows=rows, amount=len(rows))
 
 
-def _of_new_pods(new_pods: NewPods) -> Iterator[RiskOrigin]:
+def _preemptions_by_new_pods(new_pods: NewPods) -> Iterator[RiskOrigin]:
+    """Yield each new or scaled-up workload whose pods have preempted others in the simulation."""
     applied = new_pods.applied
-    new = {target.shown for target in applied.new_or_scaled}
-    preemptions: dict[ObjectName, list[SimulationEvent]] = {}
+    new_or_scaled = {target.shown for target in applied.new_or_scaled}
+    events_by_workload: dict[ObjectName, list[SimulationEvent]] = {}
     for event in applied.world.events:
         target = applied.by_pod.get(event.pod.key) if event.code == "preempts" else None
-        if target is not None and target.shown in new:
-            preemptions.setdefault(target.shown, []).append(event)
-    for name, events in preemptions.items():
+        if target is not None and target.shown in new_or_scaled:
+            events_by_workload.setdefault(target.shown, []).append(event)
+
+    for name, events in events_by_workload.items():
         target = applied.by_pod[events[0].pod.key]
-        nodes = {victim: e.node for e in events for victim in e.facts["victims"]}
-        victims = (_victim_row(f"{victim} on {node}") for victim, node in sorted(nodes.items()))
+        node_by_victim = {
+            victim: event.node for event in events for victim in event.facts["victims"]
+        }
+        victim_rows = (
+            _victim_row(f"{victim} on {node}") for victim, node in sorted(node_by_victim.items())
+        )
         outcome = read_outcome(applied.world, target.owner)
         effects = applied.effects_of(target.owner)
         harmed = harmed_effects(effects)
-        words = _wording(applied)
-        headline = f"{name} would evict {join_few_names(sorted(nodes))}"
-        if outcome.victims:  # otherwise they are new pods too
-            headline = _headline(str(name), outcome, effects, words)
+        if outcome.victims:
+            headline = _headline(str(name), outcome, effects, _naming(applied))
+        else:  # all victims are new pods too, which the outcome does not list
+            headline = f"{name} would evict {join_few_names(sorted(node_by_victim))}"
         risks = risks_of_victims(applied.world, effects)
         is_job = target.workload is not None and target.workload.runs_to_completion
+        nodes = join_few_names(sorted(set(node_by_victim.values())))
         yield RiskOrigin(
             name,
             headline,
-            (
-                "its pods have a higher priority, "
-                f"and take the room on {join_few_names(sorted(set(nodes.values())))}"
-            ),
-            (*_harm_rows(applied, events, name.namespace), *victims),
+            f"its pods have a higher priority, and take the room on {nodes}",
+            (*_budget_rows(applied, events, name.namespace), *victim_rows),
             "That lasts until its pods have finished." if harmed and is_job else "",
             facts=HarmByApply(applied, risks, [target.owner]),
             suspects=suspects.PRIORITY_CLASS,
-            amount=len(nodes),
+            amount=len(node_by_victim),
             effects=effects,
         )
 
 
 def preempting_rollouts(analysis: NewPodAnalysis) -> Iterator[Risk]:
-    """Report the rollouts that are not stuck, but preempt."""
-    harmful = [each for each in analysis.rollouts if each.is_preempting]
-    # Rollouts that are simulated together all see the same harm.
-    for problem in [each for each in harmful if each.result.preempts] or harmful[:1]:
-        name = problem.target.shown
-        result = problem.result
-        if not result.outcome.finding:
-            end_state = result.worst.end_state
-            words = _wording(analysis.applied)
-            origin = RiskOrigin(
-                name,
-                _headline(f"the rollout of {name}", end_state, result.effects, words),
-                "its new pods find no free room, and have a higher priority",
-                result.rows,
-                facts=problem.facts(),
-                suspects=suspects.PRIORITY_CLASS,
-                amount=len(end_state.victims),
-                has_assumptions=True,
-                effects=result.effects,
-                is_minor=not harmed_effects(result.effects),
-            )
-            yield from caused_by_preemption(origin, result.result.assessment.risks)
+    """Yield the risks for the victims of rollouts that are not stuck, but preempt other pods."""
+    with_victims = [rollout for rollout in analysis.rollouts if rollout.is_preempting]
+    # Rollouts that are simulated together all see the same victims. Blame those whose own pods
+    # preempt, or else the first one.
+    to_blame = [rollout for rollout in with_victims if rollout.result.preempts]
+    if with_victims and not to_blame:
+        to_blame = [with_victims[0]]
+    for rollout in to_blame:
+        name = rollout.target.shown
+        result = rollout.result
+        if result.outcome.finding:
+            continue  # it is reported as stuck, together with its victims
+        end_state = result.worst.end_state
+        naming = _naming(analysis.applied)
+        origin = RiskOrigin(
+            name,
+            _headline(f"the rollout of {name}", end_state, result.effects, naming),
+            "its new pods find no free room, and have a higher priority",
+            result.rows,
+            facts=rollout.facts(),
+            suspects=suspects.PRIORITY_CLASS,
+            amount=len(end_state.victims),
+            has_assumptions=True,
+            effects=result.effects,
+            is_minor=not harmed_effects(result.effects),
+        )
+        yield from caused_by_preemption(origin, result.result.assessment.risks)
 
 
-def _wording(applied: SimulatedApply) -> Naming:
+def _naming(applied: SimulatedApply) -> Naming:
+    """Return the context for naming victims, in which every name keeps its namespace."""
     return Naming(applied.world.initial.cluster, "")
 
 
-def _headline(who: str, outcome: Outcome, effects: Sequence[Effect], naming: Naming) -> str:
-    """Name the workloads that go down, or else the victims. Chance decides between equal pods."""
-    owned = (each for each in harmed_effects(effects) if each.workload.kind != BARE_POD)
-    if down := [str(each.workload) for each in owned if not each.after.max]:
-        return f"{who} would leave {join_few_names(down)} with no Ready pod"
-    if not outcome.victims:
-        return (
-            f"{who} may evict pods of "
-            f"{join_few_names([str(e.workload) for e in effects if e.is_bystander])}"
-        )
-    return f"{who} would evict {describe_victims(outcome.harm, naming)}"
+def _headline(subject: str, outcome: Outcome, effects: Sequence[Effect], naming: Naming) -> str:
+    """Return a clause that says which workloads `subject` takes down, or else whom it evicts.
+
+    `outcome` is from one order of events, while `effects` cover all simulated orders.
+    """
+    harmed = (effect for effect in harmed_effects(effects) if effect.workload.kind != BARE_POD)
+    down_in_every_order = [str(effect.workload) for effect in harmed if not effect.after.max]
+    if down_in_every_order:
+        return f"{subject} would leave {join_few_names(down_in_every_order)} with no Ready pod"
+    if not outcome.victims:  # only another order of events has victims
+        possible_victims = [str(effect.workload) for effect in effects if effect.is_bystander]
+        return f"{subject} may evict pods of {join_few_names(possible_victims)}"
+    return f"{subject} would evict {describe_victims(outcome.harm, naming)}"
 
 
 def _victim_row(victim: str) -> Row:
     return Row(Label.PREEMPTION, f"evicts {victim}", is_detail=True, is_replayed=True)
 
 
-def _harm_rows(
+def _budget_rows(
     applied: SimulatedApply,
     events: Iterable[SimulationEvent],
     namespace: str,
 ) -> Iterator[Row]:
-    """Yield the budgets that break."""
+    """Yield a row on the disruption budgets that the preemptions violate, or that were not read.
+
+    Budgets in `namespace` are named without their namespace.
+    """
     if budgets := sorted({key for event in events for key in event.facts.get("budgets", ())}):
         names = [relative_name(key, namespace) for key in budgets]
         yield Row(Label.HARM, f"breaks {noun_and_names('PodDisruptionBudget', names)}")

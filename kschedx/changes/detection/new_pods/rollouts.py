@@ -1,4 +1,10 @@
-"""The rollouts of the changed workloads, each assessed as a change of its own."""
+"""Simulates the rollouts of the workloads whose pod templates the manifests change.
+
+`SimulatedApply` creates only the new pods and leaves these rollouts out, because a repository may
+change hundreds of workloads. Here each rollout that is not proved harmless is assessed as a change
+of its own. Its risks then get an "origin", which points at the workload's manifest. An outcome that
+is a `finding` is a certain or a possible deadlock.
+"""
 
 from collections.abc import Iterable, Iterator
 from typing import Final
@@ -31,7 +37,7 @@ from kschedx.model.cluster.references import ObjectName
 from kschedx.replay.simulate.rollout import Rollout
 
 MAX_ROLLOUTS_TOGETHER: Final = 6
-"""With more rollouts, each is simulated alone: the orders of their events would multiply."""
+"""The most rollouts that are simulated together. With more, the orders of events are too many."""
 
 
 class WrittenRollout(Record):
@@ -40,17 +46,22 @@ class WrittenRollout(Record):
     target: Target
     result: RolloutResult
     is_reordered: bool = False
-    """Whether it has room only because the manifests are applied in their order."""
+    """Whether the rollout has room only because the manifests are applied in their order."""
 
     def facts(self, risk: Risk | None = None) -> AssessedRollout | None:
+        """Return what a search for fixes starts from; None if the rollout `is_reordered`."""
         return None if self.is_reordered else AssessedRollout(self.result, risk)
 
     @property
     def is_preempting(self) -> bool:
-        """Whether other workloads lose pods in its simulation."""
-        return any(each.is_bystander for each in self.result.effects)
+        """Whether other workloads lose pods in the simulation of this rollout."""
+        return any(effect.is_bystander for effect in self.result.effects)
 
     def origin(self, headline: str, about: str = "") -> RiskOrigin:
+        """Return a report on the workload with this headline, and the cause that was simulated.
+
+        `about` tells the report apart from others on the same workload.
+        """
         result = self.result
         return RiskOrigin(
             self.target.shown,
@@ -63,12 +74,12 @@ class WrittenRollout(Record):
         )
 
     def issues(self) -> Iterator[Issue]:
-        """Yield its risks and doubts, but for those of preemption."""
+        """Yield the rollout's risks and doubts. The module `preemption` reports its victims."""
         name = self.target.shown
         result = self.result
         if result.outcome.finding:
-            yield from self._stuck()
-        elif result.waits_outside:
+            yield from self._deadlock_risks()
+        elif result.waits_outside:  # for example for the analysis of a canary
             origin = self.origin(f"the rollout of {name} would be held", "wait")
             outlook = f"{origin.outlook} Whether that happens is not checked."
             yield Doubt.of(replace(origin, outlook=outlook, facts=self.facts()))
@@ -77,12 +88,14 @@ class WrittenRollout(Record):
             why = Row(Label.WHY, result.worst.reason, is_detail=True)
             yield Doubt.of(replace(origin, rows=(*origin.rows, why)))
         if not (result.outcome.finding or self.is_preempting):
-            yield from self._of_its_own()
+            yield from self._other_issues()
 
-    def _stuck(self) -> Iterator[Risk]:
+    def _deadlock_risks(self) -> Iterator[Risk]:
+        """Return all risks of a rollout that gets stuck, with the deadlock as their origin."""
         target = self.target
         result = self.result
         rows = [*result.rows, *_detail_rows(result.worst)]
+        # The annotation lists changed fields that scheduling ignores, such as env.
         if fields := target.template.metadata.annotations.get(CHANGED_FIELDS):
             rows.append(Row(Label.NOTE, f"it rolls out only because its template changes {fields}"))
         origin = replace(
@@ -97,29 +110,35 @@ class WrittenRollout(Record):
             RiskTopic.DEADLOCK if result.outcome is RolloutOutcome.DEADLOCK else RiskTopic.MAY_STOP
         )
         run = result.analysis.worst
-        if run.too_little_room is not None:
+        if run.too_little_room is not None:  # even empty nodes would hold only that many pods
             excess = run.wanted - run.too_little_room
             origin = replace(origin, suspects=suspects.replicas(run.wanted), amount=excess)
         obstacle = run.world.cannot_start.get(run.stuck_pod.uid) if run.stuck_pod else None
+        # If the pod's own spec or a missing object keeps it from starting, report that instead.
         if obstacle and obstacle.need in (None, NeedKind.OBJECT):
-            own = start_origin(target.shown, obstacle)
+            failed_start = start_origin(target.shown, obstacle)
             topic = start_topic(obstacle)
-            origin = replace(own, outlook=origin.outlook, effects=origin.effects)
+            origin = replace(failed_start, outlook=origin.outlook, effects=origin.effects)
         return (risk.caused_by(topic, origin) for risk in result.result.assessment.risks)
 
-    def _of_its_own(self) -> Iterator[Issue]:
+    def _other_issues(self) -> Iterator[Issue]:
+        """Yield the issues of a rollout that neither gets stuck nor preempts, such as an outage."""
         name = self.target.shown
         result = self.result
         assessment = result.result.assessment
-        yield from (e for e in result.result.issues if isinstance(e, Risk) and e.origin)
+        for issue in result.result.issues:
+            if isinstance(issue, Risk) and issue.origin:
+                yield issue
         # Rollouts that are simulated together all see each other's risks.
-        own = [each for each in assessment.risks if each.workload in (name, None)]
-        for risk in own:
-            facts = self.facts(risk) if risk is own[0] else None
+        own_risks = [risk for risk in assessment.risks if risk.workload in (name, None)]
+        for risk in own_risks:
+            # Fixes are searched only for the worst risk, which comes first.
+            facts = self.facts(risk) if risk is own_risks[0] else None
             if not risk.origin:
                 yield located(risk, name, facts)
-        for doubt in () if result.outcome is RolloutOutcome.NOT_CHECKED else assessment.doubts:
-            yield located(doubt, name)
+        if result.outcome is not RolloutOutcome.NOT_CHECKED:  # `issues` has a doubt for that case
+            for doubt in assessment.doubts:
+                yield located(doubt, name)
 
 
 def deadlock_clause(name: ObjectName, result: RolloutResult) -> str:
@@ -129,78 +148,97 @@ def deadlock_clause(name: ObjectName, result: RolloutResult) -> str:
 
 
 def uncertain_rollouts(applied: SimulatedApply, *, undo: bool) -> Iterator[WrittenRollout]:
-    """Yield the rollouts, but for those that are certain to complete without an outage."""
+    """Simulate and yield the rollouts, except those proved to complete without an outage.
+
+    With `undo`, also simulate the rollback of a stuck rollout.
+    """
     changed = list(applied.changed)
     uncertain = [target for target in changed if target.shown not in applied.proved_rollouts]
     if uncertain and len(changed) <= MAX_ROLLOUTS_TOGETHER:
         uncertain = changed  # the proof ignores the resources that the other rollouts take
-    also = tuple(workloads_of(uncertain)) if len(uncertain) <= MAX_ROLLOUTS_TOGETHER else ()
-    proved = (t for t in changed if t not in uncertain)
+    together = tuple(workloads_of(uncertain)) if len(uncertain) <= MAX_ROLLOUTS_TOGETHER else ()
+    # A rollout that is proved to complete may still have too few Ready pods for a time.
+    proved = (target for target in changed if target not in uncertain)
     going_down = [
-        t for t in proved if t.rollable and not applied.room_to_spare.stays_up(t.rollable)
+        target
+        for target in proved
+        if target.rollable and not applied.room_to_spare.stays_up(target.rollable)
     ]
     for target in (*uncertain, *going_down):
         assert target.rollable is not None
-        rollout = Rollout(applied.control_plane, applied.after, [target.rollable], also=also)
-        # The pods of deleted workloads are still there when the new pod is placed.
-        if is_early := bool(applied.plan.pruned) and _uses_disks(applied, target):
+        rollout = Rollout(applied.control_plane, applied.after, [target.rollable], also=together)
+        # The pods of deleted workloads are still there when the new pod is placed. In
+        # `applied.after` they are gone, which matters if the new pod needs one certain node.
+        needs_manifest_order = bool(applied.plan.pruned) and _surges_with_disk(applied, target)
+        if needs_manifest_order:
             rollout = _in_manifest_order(applied, rollout)
         result = RolloutResult.assess_alone(
             rollout, find_issues, target.dip, undo=undo, new_pods=applied.tests_arrivals
         )
         reordered = None
-        if result.outcome.finding and not is_early:
+        if result.outcome.finding and not needs_manifest_order:
             reordered = _unstuck_in_manifest_order(applied, target, rollout)
         yield WrittenRollout(target, reordered or result, is_reordered=reordered is not None)
 
 
 def of_refused_rollouts(applied: SimulatedApply, obstacles: Iterable[Obstacle]) -> Iterator[Risk]:
-    """Yield the old pods that a rollout stops, although its new pods are refused."""
-    refused = {
-        of.object: of for topic, of in reversed(list(obstacles)) if topic is RiskTopic.POD_REFUSED
-    }
+    """Yield the risks of rollouts that stop old pods, although their new pods are refused.
+
+    `obstacles` are the known problems of the new pods, which include those refusals.
+    """
+    first_refusal: dict[ObjectName, RiskOrigin] = {}
+    for topic, origin in obstacles:
+        if topic is RiskTopic.POD_REFUSED:
+            first_refusal.setdefault(origin.object, origin)
     for target in applied.targets:
-        if target.change == CHANGED and target.shown in refused and target.rollable:
+        if target.change == CHANGED and target.shown in first_refusal and target.rollable:
             rollout = Rollout(applied.control_plane, applied.after, [target.rollable])
             for risk in RolloutResult.assess_alone(rollout, find_issues).result.assessment.risks:
+                # Only a risk about a loss of Ready pods has an effect.
                 if risk.effect and risk.workload == target.shown:
-                    yield risk.caused_by(RiskTopic.POD_REFUSED, refused[target.shown])
+                    yield risk.caused_by(RiskTopic.POD_REFUSED, first_refusal[target.shown])
 
 
 def of_unusual_starts(applied: SimulatedApply) -> Iterator[Issue]:
-    """Yield the risks of the new workloads that are paused, gated or slow to start."""
+    """Yield the risks of the new workloads that are paused, gated or slow to start.
+
+    The creation of each is simulated as a rollout, which shows a hold or a missed deadline.
+    """
     for target in applied.scenario.simulated(NEW):
         item = target.rollable
-        if item and (item.paused or item.template.spec.scheduling_gates or applied.is_slow(item)):
-            rollout = Rollout(
-                applied.control_plane, applied.with_non_workloads, [item], also=(item,)
-            )
-            risks = RolloutResult.assess_alone(rollout, find_issues).result.assessment.risks
-            own = (
-                r
-                for r in risks
-                if r.code is not RiskCode.STUCK or item.template.spec.scheduling_gates
-            )
-            yield from (located(risk, target.shown) for risk in own if risk.part)
+        if not item:
+            continue
+        is_gated = bool(item.template.spec.scheduling_gates)
+        if not (item.paused or is_gated or applied.is_slow(item)):
+            continue
+        rollout = Rollout(applied.control_plane, applied.with_non_workloads, [item], also=(item,))
+        for risk in RolloutResult.assess_alone(rollout, find_issues).result.assessment.risks:
+            # The analysis of new pods reports stuck pods, unless a scheduling gate holds them.
+            if risk.code is RiskCode.STUCK and not is_gated:
+                continue
+            if risk.part:  # the risk comes from the analysis of the rollout itself
+                yield located(risk, target.shown)
 
 
-def _uses_disks(applied: SimulatedApply, target: Target) -> bool:
+def _surges_with_disk(applied: SimulatedApply, target: Target) -> bool:
     """Return whether a surge pod must get the node of an old pod, whose volume it needs."""
     disks = (disk for live in applied.pods(target) for disk in disks_of(live.pod, applied.after))
     return bool(target.rollable and target.rollable.surge_pods) and any(disks)
 
 
-def _in_order(applied: SimulatedApply) -> list[Target]:
+def _written_targets(applied: SimulatedApply) -> list[Target]:
+    """Return the workloads that the manifests modify and whose pods are not refused, in order."""
     return [
-        t
-        for t in applied.targets
-        if t.item is not t.before and t.shown not in applied.scenario.refused
+        target
+        for target in applied.targets
+        if target.item is not target.before and target.shown not in applied.scenario.refused
     ]
 
 
 def _in_manifest_order(applied: SimulatedApply, rollout: Rollout) -> Rollout:
-    also = tuple(workloads_of(_in_order(applied)))
-    return replace(rollout, snapshot=applied.with_non_workloads, also=also)
+    """Return the rollout as a part of an apply that writes all workloads in their order."""
+    workloads = tuple(workloads_of(_written_targets(applied)))
+    return replace(rollout, snapshot=applied.with_non_workloads, also=workloads)
 
 
 def _unstuck_in_manifest_order(
@@ -209,12 +247,14 @@ def _unstuck_in_manifest_order(
     """Return the rollout of `target` with the manifests applied in order, if it then has room.
 
     The simulation in `applied` does not show this, because it creates all new pods before any
-    rollout starts.
+    rollout starts. Return None if the rollout still lacks room, or leaves other pods Pending.
     """
-    in_order = _in_order(applied)
+    in_order = _written_targets(applied)
     later = in_order[in_order.index(target) :]
-    if all(t.change in (CHANGED, SAME) for t in later) or any(t.is_bare_pod for t in in_order):
-        return None
+    if all(other.change in (CHANGED, SAME) for other in later):
+        return None  # no workload is created or scaled up after this one, so the order is no help
+    if any(other.is_bare_pod for other in in_order):
+        return None  # a `Rollout` can apply only workloads, and would miss that pod
     result = RolloutResult.assess_alone(_in_manifest_order(applied, rollout), find_issues)
     fits = result.outcome is RolloutOutcome.COMPLETES or result.waits_outside
     return result if fits and not result.worst.displaced else None

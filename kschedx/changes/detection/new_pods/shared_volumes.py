@@ -1,7 +1,13 @@
-"""The ReadWriteOnce claims that two pods use at once, in a cluster that is only assumed."""
+"""Finds ReadWriteOnce claims that two pods would use at once, for `check --no-cluster`.
+
+Only one node can attach such a volume, so a second pod starts only if it happens to get the same
+node. With a real cluster, the simulation shows where the pods go. Without one, this module reads
+the manifests for three cases: several replicas, the extra pod of a rolling update, and two
+workloads that name the same claim. A `Target` is one workload of the manifests.
+"""
 
 from collections.abc import Iterator
-from typing import Final
+from typing import Final, NamedTuple
 
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 from kschedx.changes.deploy.target import CHANGED, Target
@@ -13,18 +19,29 @@ from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import PodAffinityTerm, PodSpec
 from kschedx.model.api.selectors import IN, NodeSelectorTerm, may_match
 from kschedx.model.api.storage import PersistentVolume, PersistentVolumeClaim
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.attachments import is_for_one_node
 from kschedx.model.cluster.claims import named_claims
 from kschedx.model.cluster.ownership import template_of
 from kschedx.model.cluster.placement import HOSTNAME
 from kschedx.model.snapshot.snapshot import Snapshot
 
-_SURGE: Final[tuple[str, Row, Sharers]] = (
+
+class _Conflict(NamedTuple):
+    """One way in which two pods come to use a claim at once, with the words for it."""
+
+    headline: str
+    """The headline, with "{}" for the name of the workload."""
+    row: Row
+    sharers: Sharers
+
+
+_SURGE_CONFLICT: Final = _Conflict(
     "a rollout of {} may get stuck",
     Row(Label.STRATEGY, "the new pod starts first, and on another node it waits for the volume"),
     "surge",
 )
-_SHARED: Final[tuple[str, Row, Sharers]] = (
+_REPLICA_CONFLICT: Final = _Conflict(
     "some pods of {} may not start",
     Row(Label.WHY, "its pods share the claim, so those on other nodes than the first one wait"),
     "replicas",
@@ -32,42 +49,50 @@ _SHARED: Final[tuple[str, Row, Sharers]] = (
 
 
 def shared_volumes(applied: SimulatedApply) -> Iterator[Obstacle]:
-    """Yield the workloads whose pods start only if they get the same node."""
+    """Yield the workloads whose pods start only if they get the same node as another pod."""
     claims = applied.plan.manifests.objects.all(PersistentVolumeClaim)
-    for target in applied.targets if applied.before.assumed_nodes else ():
+    if not applied.before.assumed_nodes:
+        return
+    for target in applied.targets:
         item = target.rollable
         name = target.shown
-        several = len(applied.pods(target)) > 1
         if item is None:
             continue
-        for used in named_claims(item.template.spec):
-            key = f"{name.namespace}/{used}"
-            if key not in claims or {*claims[key].spec.access_modes} != {"ReadWriteOnce"}:
+        for claim_name in named_claims(item.template.spec):
+            key = f"{name.namespace}/{claim_name}"
+            if key not in claims or set(claims[key].spec.access_modes) != {"ReadWriteOnce"}:
                 continue
             if _is_never_attached(claims[key], applied.plan.manifests.objects):
                 continue
-            if (several or item.needs_spare_capacity) and not _stays_on_one_node(target, applied):
-                headline, row, by = _SHARED if several else _SURGE
-            elif other := _other_user(applied, target, used):
-                why = f"{other.shown} uses it too, and on another node one of them waits"
-                headline = "the pod of {} may not start"
-                row = Row(Label.WHY, why)
-                by = "workloads"
-            else:
+            conflict = _find_conflict(applied, target, item, claim_name)
+            if conflict is None:
                 continue
+            # A changed workload gets another `about`. Otherwise the same finding for the earlier
+            # manifests (--base) would hide that this change starts a rollout.
+            starts_rollout = target.change == CHANGED
             origin = RiskOrigin(
                 name,
-                headline.format(name),
-                f"claim {used} is ReadWriteOnce, so only one node can use it",
-                (row,),
-                facts=ClaimUsedTwice(by),
+                conflict.headline.format(name),
+                f"claim {claim_name} is ReadWriteOnce, so only one node can use it",
+                (conflict.row,),
+                facts=ClaimUsedTwice(conflict.sharers),
                 suspects=tuple(suspects.claim_name(key)),
-                # A finding of the base must not hide that of a change which starts a rollout.
-                about=f"rollout with volume of {key}"
-                if target.change == CHANGED
-                else f"volume of {key}",
+                about=f"rollout with volume of {key}" if starts_rollout else f"volume of {key}",
             )
             yield RiskTopic.MAY_STOP, origin
+
+
+def _find_conflict(
+    applied: SimulatedApply, target: Target, item: Rollable, claim_name: str
+) -> _Conflict | None:
+    """Return how a pod on another node may come to use the workload's claim; None if none can."""
+    has_several_pods = len(applied.pods(target)) > 1
+    if (has_several_pods or item.needs_spare_capacity) and not _stays_on_one_node(target, applied):
+        return _REPLICA_CONFLICT if has_several_pods else _SURGE_CONFLICT
+    if other := _other_user(applied, target, claim_name):
+        why = f"{other.shown} uses it too, and on another node one of them waits"
+        return _Conflict("the pod of {} may not start", Row(Label.WHY, why), "workloads")
+    return None
 
 
 def _stays_on_one_node(target: Target, applied: SimulatedApply) -> bool:
@@ -84,6 +109,7 @@ def _names_one_node(spec: PodSpec) -> bool:
         return True
     affinity = spec.affinity and spec.affinity.node_affinity
     terms = affinity.required.node_selector_terms if affinity and affinity.required else ()
+    # A node needs to match only one term, so every term must name the same single node.
     names_of_terms = [_named_nodes(term) for term in terms]
     return all(names_of_terms) and len(set[str]().union(*names_of_terms)) == 1
 
@@ -96,56 +122,70 @@ def _named_nodes(term: NodeSelectorTerm) -> set[str]:
 
 
 def _same_node_terms(spec: PodSpec) -> list[PodAffinityTerm]:
-    """Return the required pod affinities that ask for the very node of other pods."""
+    """Return the required pod affinity terms that ask for the same node as other pods."""
     affinity = spec.affinity and spec.affinity.pod_affinity
     terms = affinity.required if affinity else ()
     return [term for term in terms if term.topology_key == HOSTNAME]
 
 
 def _keeps_together(term: PodAffinityTerm, target: Target, applied: SimulatedApply) -> bool:
-    """Return whether a pod affinity selects all pods of its own workload, and no free ones."""
+    """Return whether a pod affinity term keeps all pods of its own workload on one node.
+
+    For that, it must select the workload's old and new pods, and no pod that is free to go
+    elsewhere.
+    """
     if term.match_label_keys or term.mismatch_label_keys:  # they may tell the revisions apart
         return False
     namespace = target.shown.namespace
     if term.namespace_selector is not None or set(term.namespaces) - {namespace}:
         return False
     templates = target.template, template_of(target.before or target.item)
-    if not all(may_match(term.label_selector, each.metadata.labels) for each in templates):
+    if not all(may_match(term.label_selector, template.metadata.labels) for template in templates):
         return False
-    # A pod may also follow the selected pods of another workload, wherever those are.
+    # A pod may also follow the selected pods of another workload, wherever those are. So every
+    # selected workload must have the same term.
+    neighbors = (other for other in applied.targets if other.shown.namespace == namespace)
     return all(
         term in _same_node_terms(other.template.spec)
-        for other in applied.targets
-        if other.shown.namespace == namespace
+        for other in neighbors
         if may_match(term.label_selector, other.template.metadata.labels)
     )
 
 
-def _other_user(applied: SimulatedApply, target: Target, claim: str) -> Target | None:
-    """Return an earlier workload with pods that use the claim, and that may get another node."""
-    near = (
-        t for t in applied.targets if t.rollable and t.shown.namespace == target.shown.namespace
-    )
-    users = [t for t in near if claim in named_claims(t.template.spec) and applied.pods(t)]
-    if target not in users[1:] or any(_is_tied(each.template.spec) for each in users):
+def _other_user(applied: SimulatedApply, target: Target, claim_name: str) -> Target | None:
+    """Return the first workload of the manifests that uses the claim, if `target` is a later one.
+
+    Return None otherwise, so that the first user is not reported too. Also return None if any
+    user asks for a certain node, because the pods may then be meant to run together.
+    """
+    users: list[Target] = []
+    for other in applied.targets:
+        if not other.rollable or other.shown.namespace != target.shown.namespace:
+            continue
+        if claim_name in named_claims(other.template.spec) and applied.pods(other):
+            users.append(other)
+    if target not in users[1:] or any(_restricts_node(user.template.spec) for user in users):
         return None
     return users[0]
 
 
-def _is_tied(spec: PodSpec) -> bool:
-    """Return whether a pod asks for a certain node, or for that of other pods."""
-    together = spec.affinity and spec.affinity.pod_affinity and spec.affinity.pod_affinity.required
-    return bool(together) or _names_one_node(spec)
+def _restricts_node(spec: PodSpec) -> bool:
+    """Return whether a pod asks for a certain node, or has a required pod affinity."""
+    affinity = spec.affinity and spec.affinity.pod_affinity
+    return bool(affinity and affinity.required) or _names_one_node(spec)
 
 
 def _is_never_attached(claim: PersistentVolumeClaim, written: Snapshot) -> bool:
-    """Return whether the manifests have volumes for the claim, and all are mounted as NFS is."""
+    """Return whether the manifests have volumes for the claim, and none is limited to one node.
+
+    Kubernetes enforces ReadWriteOnce when it attaches a volume. A volume such as an NFS share is
+    only mounted, so several nodes can use it anyway.
+    """
     from kschedx.diagnosis.explain.diagnoses.storage.matching import differences
 
-    named = claim.spec.volume_name
-    volumes = [
-        volume
-        for volume in written.all(PersistentVolume).values()
-        if (volume.name == named if named else not any(differences(claim, volume)))
-    ]
-    return bool(volumes) and not any(is_for_one_node(volume, written) for volume in volumes)
+    volumes = written.all(PersistentVolume).values()
+    if claim.spec.volume_name:
+        matching = [volume for volume in volumes if volume.name == claim.spec.volume_name]
+    else:
+        matching = [volume for volume in volumes if not any(differences(claim, volume))]
+    return bool(matching) and not any(is_for_one_node(volume, written) for volume in matching)

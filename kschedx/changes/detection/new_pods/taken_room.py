@@ -1,4 +1,10 @@
-"""The new pods that block a rollout by taking the capacity that its old pods free."""
+"""Finds the written workloads whose pods block a rollout, by taking the room that it frees.
+
+For example, a rollout stops an old pod to make room for its new one, but a Pending pod of another
+workload gets that room first. The rollout then deadlocks, and this module blames the manifest of
+the other workload. Such pods are the rollout's `thieves`. An outcome that is a `finding` is a
+certain or a possible deadlock.
+"""
 
 from collections.abc import Iterator
 
@@ -20,18 +26,22 @@ from kschedx.replay.simulate.rollout import Rollout
 
 
 def taken_room(analysis: NewPodAnalysis) -> Iterator[Risk]:
-    """Yield the written workloads whose pods stop the rollout of another."""
+    """Yield a risk for each written workload whose pods stop the rollout of another workload."""
     applied = analysis.applied
-    own = ((r.target.shown, r.result) for r in analysis.rollouts if r.result.outcome.finding)
-    for rolling, result in (*own, *_stopped_running_rollouts(applied)):
-        for origin in _takers(applied, rolling, result):
-            stuck = result.result.risks_of(Owner(*rolling.parts))[
-                0
-            ]  # that of the rollout, which the taker causes
-            yield stuck.caused_by(RiskTopic.TAKES_ROOM, origin)
+    stuck_rollouts = [
+        (rollout.target.shown, rollout.result)
+        for rollout in analysis.rollouts
+        if rollout.result.outcome.finding
+    ]
+    stuck_rollouts += _stopped_running_rollouts(applied)
+    for rolling, result in stuck_rollouts:
+        for origin in _workloads_taking_room(applied, rolling, result):
+            # The risk is still the deadlock of the rollout. Only its origin is the other workload.
+            rollout_risks = result.result.risks_of(Owner(*rolling.parts))
+            yield rollout_risks[0].caused_by(RiskTopic.TAKES_ROOM, origin)
 
 
-def _takers(
+def _workloads_taking_room(
     applied: SimulatedApply, rolling: ObjectName, result: RolloutResult
 ) -> Iterator[RiskOrigin]:
     """Report the workloads in the manifests whose pods took capacity that a rollout had freed.
@@ -44,18 +54,18 @@ def _takers(
         if target is not None and target.shown != rolling:
             by_workload.setdefault(target.shown, []).append(competitor)
     verb = "would" if result.outcome is RolloutOutcome.DEADLOCK else "may"
-    for name, takers in by_workload.items():
-        nodes = join_few_names(sorted({each.node for each in takers}))
-        pods = inflect(len(takers), "its pod gets", f"{len(takers)} of its pods each get")
+    for name, competitors in by_workload.items():
+        nodes = join_few_names(sorted({pod.node for pod in competitors}))
+        pods = inflect(len(competitors), "its pod gets", f"{len(competitors)} of its pods each get")
         yield RiskOrigin(
             name,
             f"{name} {verb} take the room that the rollout of {rolling} frees",
             rows=(
-                Row(Label.NEEDS, f"{takers[0].takes}, which {pods} on {nodes}"),
+                Row(Label.NEEDS, f"{competitors[0].takes}, which {pods} on {nodes}"),
                 Row(Label.HARM, deadlock_clause(rolling, result), is_replayed=True),
             ),
             about=str(rolling),
-            amount=len(takers),
+            amount=len(competitors),
         )
 
 
@@ -67,18 +77,17 @@ def _stopped_running_rollouts(
     In each of them, a new Pending pod takes the capacity that the rollout frees.
     """
     if all(applied.world.store.pods[key].node for key in applied.by_pod):
-        return
+        return  # no pod of the manifests waits for room
     in_manifests = {target.owner for target in applied.targets}
-    for item in (item for item in rollables(applied.with_non_workloads) if item.is_rolling_out):
-        if Owner.of(item) in in_manifests:
+    for item in rollables(applied.with_non_workloads):
+        if not item.is_rolling_out or Owner.of(item) in in_manifests:
             continue
         rollout = Rollout(applied.control_plane, applied.after, [item])
         result = RolloutResult.assess_alone(rollout, find_issues)
-        if (
-            result.outcome.finding
-            and any(competitor.pod in applied.by_pod for competitor in result.worst.thieves)
-            and not RolloutResult.assess_alone(
-                replace(rollout, snapshot=applied.before), find_issues
-            ).outcome.finding
-        ):
+        if not result.outcome.finding:
+            continue
+        if not any(competitor.pod in applied.by_pod for competitor in result.worst.thieves):
+            continue
+        without_manifests = replace(rollout, snapshot=applied.before)
+        if not RolloutResult.assess_alone(without_manifests, find_issues).outcome.finding:
             yield ObjectName.of(item), result

@@ -1,4 +1,10 @@
-"""What cannot be decided about the pods of the manifests, each with the reason."""
+"""Collects the doubts about an apply of manifests: what kschedx cannot decide, and why.
+
+For example, a pod names a PriorityClass while no PriorityClasses were read, or a custom resource
+makes pods in a way that is not simulated. Such an object is reported as "not checked", and never as
+fine. A `RiskOrigin` holds the object and the words of a doubt. Its `about` is a short tag that
+tells the doubts about one object apart.
+"""
 
 from __future__ import annotations
 
@@ -35,78 +41,93 @@ if TYPE_CHECKING:
 
 
 OF_RESOURCE: Final = "custom resource"
-_CODES: Final = {
+"""The value of `RiskOrigin.about` for a custom resource whose pods are not checked."""
+_CODE_BY_ABOUT: Final = {
     OF_INPUT: DoubtCode.NOT_READ,
     OF_RESOURCE: DoubtCode.CUSTOM_RESOURCE,
     "mutating policy": DoubtCode.POLICY,
     "unknown fields": DoubtCode.FIELD,
 }
-_OF_EVERY_NAMESPACE: Final = "kube-root-ca.crt"
+"""The public code of a doubt, by its `RiskOrigin.about`. Any other doubt is "not-simulated"."""
+_ROOT_CA_CONFIG_MAP: Final = "kube-root-ca.crt"
+"""The ConfigMap that Kubernetes creates in every namespace."""
 _CLASS_FIELDS: Final = {"PriorityClass": "priorityClassName", "RuntimeClass": "runtimeClassName"}
 
 
 def doubts_about_pods(analysis: NewPodAnalysis) -> Iterator[Doubt]:
-    """Yield the workloads whose new pods are not checked, or only partly."""
+    """Return a doubt for each reason why a workload's new pods are not checked, or only partly."""
     applied = analysis.applied
     plan = analysis.applied.plan
     origins = [not_checked(name, why, OF_INPUT) for name, why in _missing_facts(analysis)]
     for name in plan.without_namespace:
         why = f"the cluster has no namespace {name.namespace}, and its deploy tool creates none"
         origins.append(not_checked(name, why, "namespace"))
-    for change in plan.resources:
+    for change in plan.resources:  # the custom resources of operators
         if change.unchecked and change.shown not in analysis.placed_by_kueue:
             origin = not_checked(change.shown, change.unchecked, OF_RESOURCE)
             origins.append(replace(origin, headline=change.unchecked_headline))
-    partly = {
-        "unknown fields": plan.unknown_fields,
-        "mutating policy": under_new_policies(applied),
-    }
-    for about, found in partly.items():
-        origins += (
-            replace(not_checked(name, why, about), headline=f"{name} is only partly checked")
-            for name, why in found
-        )
-    origins += (*_new_pods(analysis.new_pods), *_unmodelled(analysis.new_pods.applied))
-    origins += _volcano_jobs(analysis.volcano_jobs)
-    origins += analysis.kueue.not_checked() if analysis.kueue else ()
+    for name, why in plan.unknown_fields:
+        origins.append(_partly_checked(name, why, "unknown fields"))
+    for name, why in under_new_policies(applied):
+        origins.append(_partly_checked(name, why, "mutating policy"))
+    origins += _undecided_new_pods(analysis.new_pods)
+    origins += _unmodelled_workloads(analysis.new_pods.applied)
+    origins += _undecided_volcano_jobs(analysis.volcano_jobs)
+    if analysis.kueue:
+        origins += analysis.kueue.not_checked()
     return map(_as_doubt, origins)
 
 
+def _partly_checked(name: ObjectName, message: str, about: str) -> RiskOrigin:
+    return replace(not_checked(name, message, about), headline=f"{name} is only partly checked")
+
+
 def _as_doubt(origin: RiskOrigin) -> Doubt:
-    return Doubt.of(origin, _CODES.get(origin.about, DoubtCode.NOT_SIMULATED))
+    return Doubt.of(origin, _CODE_BY_ABOUT.get(origin.about, DoubtCode.NOT_SIMULATED))
 
 
 def doubts_about_writes(plan: ApplyPlan) -> Iterator[Doubt]:
-    """Yield the written and deleted objects whose effect is not simulated."""
+    """Yield a doubt for each written or deleted object whose effect is not simulated."""
     cluster = plan.before
-    deleted = (e for e in plan.pruned_unread if not (_is_scaler(e) or _binds_no_pods(e, plan)))
-    found = [doubt for each in deleted for doubt in deletion_doubts(each, cluster)]
+    doubts: list[Doubt] = []
+    for deletion in plan.pruned_unread:
+        if not (_is_scaled_object(deletion) or _is_binding_without_pods(deletion, plan)):
+            doubts += deletion_doubts(deletion, cluster)
     for write in plan.sync.writes.values():
         account = WriteAccount(write, cluster)
-        is_open = account.role is KindRole.MAY_CHANGE_PODS
-        if not (
-            write.problems or (is_open and (_is_followed(write) or _binds_no_pods(write, plan)))
-        ):
-            found += account.doubts()
-    for doubt in found:
+        may_change_pods = account.role is KindRole.MAY_CHANGE_PODS
+        if write.problems:
+            continue  # it is reported as refused, or as possibly refused
+        if may_change_pods and (_is_handled(write) or _is_binding_without_pods(write, plan)):
+            continue
+        doubts += account.doubts()
+    for doubt in doubts:
         origin = RiskOrigin(short_name(doubt.objects[0]), doubt.message, about="effect")
         yield replace(doubt, is_about_outcome=False).with_origin(origin)
 
 
-def _binds_no_pods(write: Write, plan: ApplyPlan) -> bool:
-    """Return whether it is the binding of a policy in the manifests that sees no pods."""
+def _is_binding_without_pods(write: Write, plan: ApplyPlan) -> bool:
+    """Return whether the write is of a policy binding whose policy cannot affect pods.
+
+    That is known only if the manifests, or the earlier manifests, have the admission policy.
+    """
     if "AdmissionPolicyBinding" not in write.name.kind:
         return False
-    kind = write.name.kind.replace("Binding", "")
-    names = {text_at(each, "spec.policyName") for each in (write.before, write.after) if each}
+    policy_kind = write.name.kind.replace("Binding", "")
+    policy_names = {
+        text_at(binding, "spec.policyName") for binding in (write.before, write.after) if binding
+    }
     documents = {**(plan.base.documents if plan.base else {}), **plan.manifests.documents}
-    policies = [documents.get((kind, "", name)) for name in names]
-    return bool(policies) and all(each and not may_admit_pods(each.value) for each in policies)
+    policies = [documents.get((policy_kind, "", name)) for name in policy_names]
+    return bool(policies) and all(
+        policy and not may_admit_pods(policy.value) for policy in policies
+    )
 
 
 def undefined_config_maps(applied: SimulatedApply) -> Iterator[Doubt]:
-    """Without a cluster, yield the ConfigMaps that pods newly need and that no manifest has.
+    """Yield a doubt for each ConfigMap that pods newly need and that no manifest defines.
 
+    This is only for `check --no-cluster`, where nothing else shows whether the ConfigMap exists.
     Secrets are left out, since few repositories hold them.
     """
     cluster = applied.before
@@ -116,37 +137,41 @@ def undefined_config_maps(applied: SimulatedApply) -> Iterator[Doubt]:
     base = applied.plan.base
     in_base = {ObjectName.of(item): item for item in base.items} if base else {}
     for target in applied.targets:
-        before = target.before or in_base.get(target.shown)  # the Job of a CronJob is always new
-        old = (before and requirements_of(before, cluster)) or ()
-        known = {_OF_EVERY_NAMESPACE, *(each.name for each in old if each.kind == "ConfigMap")}
-        for wanted in requirements_of(target.item, cluster) or ():
-            key = wanted.kind, target.shown.namespace, wanted.name
-            if wanted.kind == "ConfigMap" and wanted.name not in known and key not in written:
-                known.add(wanted.name)
+        # The Job of a CronJob is always new, so look for the CronJob in the earlier manifests.
+        before = target.before or in_base.get(target.shown)
+        old_requirements = (before and requirements_of(before, cluster)) or ()
+        # What the workload has needed before is assumed to exist.
+        known = {old.name for old in old_requirements if old.kind == "ConfigMap"}
+        known.add(_ROOT_CA_CONFIG_MAP)
+        for required in requirements_of(target.item, cluster) or ():
+            key = required.kind, target.shown.namespace, required.name
+            if required.kind == "ConfigMap" and required.name not in known and key not in written:
+                known.add(required.name)  # report it once, even if several keys are needed
                 origin = RiskOrigin(
                     target.shown,
-                    f"a new pod of {target.shown} needs {wanted.whole}",
+                    f"a new pod of {target.shown} needs {required.whole}",
                     "these manifests do not define it",
-                    suspects=suspects.of_obstacle(StartObstacle("", requirement=wanted)),
-                    about=str(wanted.whole),
+                    suspects=suspects.of_obstacle(StartObstacle("", requirement=required)),
+                    about=str(required.whole),
                 )
                 yield Doubt.of(origin, DoubtCode.REFERENCE, is_about_outcome=False)
 
 
-def _is_scaler(write: Write) -> bool:
-    """Return whether it is KEDA's, whose limits the targets have."""
+def _is_scaled_object(write: Write) -> bool:
+    """Return whether the write is of KEDA's ScaledObject, whose replica limits are simulated."""
     return write.name.kind == "ScaledObject.keda.sh"
 
 
-def _is_followed(write: Write) -> bool:
-    """Return whether a custom resource is simulated or rendered, or has a doubt of its own."""
-    if write.new is not None:
+def _is_handled(write: Write) -> bool:
+    """Return whether a written custom resource is simulated, or gets a doubt of its own."""
+    if write.new is not None:  # kschedx has a type for this kind
         return bool(BY_TYPE[type(write.new)].custom)
     kind, _, group = write.name.kind.partition(".")
-    return _is_scaler(write) or makes_pods(group, kind, value_at(write.after, "spec"))
+    return _is_scaled_object(write) or makes_pods(group, kind, value_at(write.after, "spec"))
 
 
-def _new_pods(new_pods: NewPods) -> Iterator[RiskOrigin]:
+def _undecided_new_pods(new_pods: NewPods) -> Iterator[RiskOrigin]:
+    """Report workloads whose new pods may or may not get a node, or start on it."""
     for pending in new_pods.pending:
         name = pending.target.shown
         if reason := pending.unknown_reason:
@@ -158,22 +183,23 @@ def _new_pods(new_pods: NewPods) -> Iterator[RiskOrigin]:
     for target, why in new_pods.doubted:
         yield not_checked(target.shown, why, "starting")
     for workload in new_pods.partly_simulated:
-        if workload.wanted <= workload.capacity:
+        if workload.wanted <= workload.capacity:  # with more, it is certain that they do not fit
             message = f"only {workload.simulated} of its {workload.wanted} pods were simulated"
             name = workload.target.shown
             fields = suspects.replicas(workload.wanted)
             headline = f"{name} is only partly checked"
             yield RiskOrigin(name, headline, message, suspects=fields, about="placing")
     for blocked in new_pods.blocked_volumes:
-        if blocked.volume.driver:
+        if blocked.volume.driver:  # only set if that driver may allow a second node
             yield blocked.origin()
 
 
-def _unmodelled(applied: SimulatedApply) -> Iterator[RiskOrigin]:
+def _unmodelled_workloads(applied: SimulatedApply) -> Iterator[RiskOrigin]:
     """Report workloads that kschedx cannot simulate reliably."""
     for target in applied.targets:
         if reason := target.why_not_simulated:
             yield not_checked(target.shown, reason, "controller")
+        # The cluster has recorded a refusal of the workload's pods, which may or may not last.
         if target.change != CHANGED and (refusal := applied.scenario.doubts.get(target.shown)):
             yield not_checked(target.shown, refusal.doubt, "refusal")
         pod = applied.world.admission.next_pod_of(target.item)
@@ -192,7 +218,7 @@ def _unmodelled(applied: SimulatedApply) -> Iterator[RiskOrigin]:
             yield not_checked(target.shown, message, "endless")
 
 
-def _volcano_jobs(jobs: Sequence[JobOutcome]) -> Iterator[RiskOrigin]:
+def _undecided_volcano_jobs(jobs: Sequence[JobOutcome]) -> Iterator[RiskOrigin]:
     for job in jobs:
         if job.group is None:
             yield not_checked(job.name, job.unknown_reason, "placing")
@@ -203,34 +229,50 @@ def _volcano_jobs(jobs: Sequence[JobOutcome]) -> Iterator[RiskOrigin]:
 
 
 def not_checked(name: ObjectName, message: str, about: str) -> RiskOrigin:
-    """Return an origin that a report groups with others that have the same message."""
+    """Return the report that the object `name` is not checked, for the reason in `message`.
+
+    Objects with the same message are reported together.
+    """
     return RiskOrigin(name, f"{name} is not checked", message, about=about, cause=(message,))
 
 
 def _missing_facts(analysis: NewPodAnalysis) -> Iterator[tuple[ObjectName, str]]:
-    """Yield the workloads whose new pods only seem to run, each with what the input lacks."""
+    """Yield the workloads whose pods run in the simulation, but need a fact that was not read.
+
+    Each comes with a clause that says what the input lacks.
+    """
     applied = analysis.applied
     stuck = {pending.target.shown for pending in analysis.new_pods.pending}
-    stuck.update(each.target.shown for each in analysis.rollouts if each.result.outcome.finding)
+    stuck.update(
+        rollout.target.shown for rollout in analysis.rollouts if rollout.result.outcome.finding
+    )
     admission = Admission(applied.with_non_workloads, applied.control_plane.server)
     for target in (*applied.new_or_scaled, *applied.changed):
-        if (
-            target.shown not in stuck
-            and applied.pods(target)
-            and not any(_unread_classes(applied, target))
-        ):
-            pod = next_pod_of(target.item, admission)
-            if fact := missing_fact(pod, target.item, applied.with_non_workloads):
-                yield target.shown, fact.clause
+        if target.shown in stuck or not applied.pods(target):
+            continue
+        if any(_unread_classes(applied, target)):
+            continue  # `_unmodelled_workloads` reports those
+        pod = next_pod_of(target.item, admission)
+        if fact := missing_fact(pod, target.item, applied.with_non_workloads):
+            yield target.shown, fact.clause
 
 
 def _unread_classes(applied: SimulatedApply, target: Target) -> Iterator[tuple[str, str]]:
+    """Yield the kind and name of each class that the pods name, and whose kind was not read."""
     snapshot = applied.with_non_workloads
     spec = target.template.spec
-    name = spec.priority_class_name
-    unknown = name and name not in SYSTEM_PRIORITIES and not snapshot.get(PriorityClass, name)
-    if unknown and not snapshot.read(PriorityClass):
-        yield "PriorityClass", name
-    runtime = spec.runtime_class_name
-    if runtime and not snapshot.get(RuntimeClass, runtime) and not snapshot.read(RuntimeClass):
-        yield "RuntimeClass", runtime
+    priority_class = spec.priority_class_name
+    is_absent = (
+        priority_class
+        and priority_class not in SYSTEM_PRIORITIES
+        and not snapshot.get(PriorityClass, priority_class)
+    )
+    if is_absent and not snapshot.read(PriorityClass):
+        yield "PriorityClass", priority_class
+    runtime_class = spec.runtime_class_name
+    if (
+        runtime_class
+        and not snapshot.get(RuntimeClass, runtime_class)
+        and not snapshot.read(RuntimeClass)
+    ):
+        yield "RuntimeClass", runtime_class

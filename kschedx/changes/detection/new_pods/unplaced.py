@@ -1,4 +1,9 @@
-"""The new pods and Volcano jobs that get no node, or cannot start on theirs."""
+"""Finds the new pods and Volcano jobs of the manifests that get no node, or cannot start on it.
+
+Only certain problems are reported here; the module `unknowns` has the uncertain ones. Each result
+is an `Obstacle`: a pair of a `RiskTopic`, which is the kind of problem, and a `RiskOrigin`, which
+has the workload and the words for the user.
+"""
 
 from __future__ import annotations
 
@@ -26,7 +31,7 @@ if TYPE_CHECKING:
 
 
 def unplaced_pods(analysis: NewPodAnalysis) -> Iterator[Obstacle]:
-    """Yield the workloads whose new pods get no node, or cannot use their volumes there."""
+    """Yield the workloads whose new pods get no node, cannot use a volume, or are not admitted."""
     new_pods = analysis.new_pods
     kueue = analysis.kueue
     rejected = [
@@ -34,24 +39,35 @@ def unplaced_pods(analysis: NewPodAnalysis) -> Iterator[Obstacle]:
         for pending in new_pods.pending
         if pending.rejected and pending.target.shown not in analysis.without_room_anyway
     ]
-    by_volumes = [pending for pending in rejected if pending.first.blocked_by_volumes]
-    others = (p for p in rejected if not p.first.blocked_by_volumes)
-    for origin in (
-        *new_pods.without_nodes(
-            p for p in others if p.target.shown not in analysis.placed_by_kueue
-        ),
-        *(kueue.without_nodes() if kueue else ()),
-        *_too_many_pods(new_pods),
-        *_pods_with_node_name(new_pods),
-        *_pods_without_volume(new_pods.applied),
-        *_waiting_jobs(analysis.volcano_jobs),
-    ):
+    rejected_for_volumes = [pending for pending in rejected if pending.first.blocked_by_volumes]
+    # For a job in a queue, the replay of Kueue decides, as it knows what the flavor adds to pods.
+    rejected_otherwise = (
+        pending
+        for pending in rejected
+        if not pending.first.blocked_by_volumes
+        and pending.target.shown not in analysis.placed_by_kueue
+    )
+
+    without_node = list(new_pods.without_nodes(rejected_otherwise))
+    if kueue:
+        without_node += kueue.without_nodes()
+    without_node += _too_many_pods(new_pods)
+    without_node += _pods_with_node_name(new_pods)
+    without_node += _pods_without_volume(new_pods.applied)
+    without_node += _waiting_volcano_jobs(analysis.volcano_jobs)
+    for origin in without_node:
         yield RiskTopic.NO_NODE, origin
-    attached = (each.origin() for each in new_pods.blocked_volumes if not each.volume.driver)
-    for origin in (*new_pods.without_nodes(by_volumes), *attached):
+
+    # `driver` is set if the volume may allow a second node, which makes it only a doubt.
+    attached_elsewhere = (
+        blocked.origin() for blocked in new_pods.blocked_volumes if not blocked.volume.driver
+    )
+    for origin in (*new_pods.without_nodes(rejected_for_volumes), *attached_elsewhere):
         yield RiskTopic.UNUSABLE_CLAIM, origin
-    for origin in kueue.never_admitted() if kueue else ():
-        yield RiskTopic.NOT_ADMITTED, origin
+
+    if kueue:
+        for origin in kueue.never_admitted():
+            yield RiskTopic.NOT_ADMITTED, origin
 
 
 def _too_many_pods(new_pods: NewPods) -> Iterator[RiskOrigin]:
@@ -80,61 +96,70 @@ def _pods_with_node_name(new_pods: NewPods) -> Iterator[RiskOrigin]:
         for live in applied.pods(target):
             if not live.node or live.ready or live.terminal:
                 continue
-            why = f"node {live.node} does not exist"
-            rows = list[Row]()
+            rows: list[Row] = []
             if live.node in nodes:
                 refusal = kubelet.admission_failure(live, nodes[live.node])
                 if refusal is None:
                     continue
-                why = f"the kubelet of {live.node} refuses it: {refusal[1]}"
-            elif nodes:
-                rows.append(Row(Label.FOUND, join_names(nearest_first(live.node, nodes))))
-            pod = "" if target.is_bare_pod else "a pod of "
-            headline = f"{pod}{target.shown} would not start on the node that it names"
+                _, message = refusal
+                why = f"the kubelet of {live.node} refuses it: {message}"
+            else:
+                why = f"node {live.node} does not exist"
+                if nodes:  # the name may be misspelt, so list the most similar names first
+                    rows.append(Row(Label.FOUND, join_names(nearest_first(live.node, nodes))))
+            prefix = "" if target.is_bare_pod else "a pod of "
+            headline = f"{prefix}{target.shown} would not start on the node that it names"
             field = suspects.in_pod("nodeName")
-            found = RiskOrigin(target.shown, headline, why, tuple(rows), suspects=(field,))
-            yield replace(found, facts=WrongNodeName(applied, target, live))
-            break
+            origin = RiskOrigin(target.shown, headline, why, tuple(rows), suspects=(field,))
+            yield replace(origin, facts=WrongNodeName(applied, target, live))
+            break  # one pod stands for its workload
 
 
 def _pods_without_volume(applied: SimulatedApply) -> Iterator[RiskOrigin]:
     """Report pods that stay Pending because the provisioner of their claim is broken."""
     for target in applied.new_or_scaled:
-        lacks = filter(None, (applied.world.cannot_start.get(p.uid) for p in applied.pods(target)))
-        if why := next((each.clause for each in lacks if each.need is NeedKind.VOLUME), ""):
-            headline = (
-                f"{'' if target.is_bare_pod else 'a pod of '}{target.shown} would stay Pending"
-            )
+        obstacles = (applied.world.cannot_start.get(live.uid) for live in applied.pods(target))
+        reasons = (
+            obstacle.clause
+            for obstacle in obstacles
+            if obstacle and obstacle.need is NeedKind.VOLUME
+        )
+        if why := next(reasons, ""):
+            prefix = "" if target.is_bare_pod else "a pod of "
+            headline = f"{prefix}{target.shown} would stay Pending"
             yield RiskOrigin(target.shown, headline, why, about="provisioner")
 
 
-def _waiting_jobs(jobs: Sequence[JobOutcome]) -> Iterator[RiskOrigin]:
+def _waiting_volcano_jobs(jobs: Sequence[JobOutcome]) -> Iterator[RiskOrigin]:
+    """Report the jobs whose PodGroup Volcano would not start."""
     for job in jobs:
         if (group := job.group) is not None and group.state.finding:
-            members = (Row(Label.NODES, f"{pods}: {why}") for pods, why in group.members())
+            member_rows = (Row(Label.NODES, f"{pods}: {why}") for pods, why in group.members())
             yield RiskOrigin(
                 job.name,
                 f"{job.name} would wait",
                 group.reason,
-                (*group.rows, *map(Row.as_detail, members)),
+                (*group.rows, *map(Row.as_detail, member_rows)),
                 suspects=suspects.of_gang(cause.code for cause in group.causes),
                 amount=max(group.min_member, 1),
             )
 
 
 def unstartable_pods(analysis: NewPodAnalysis) -> Iterator[Obstacle]:
-    """Yield the pods that lack a volume or a network, unless their template is at fault."""
-    in_templates = analysis.applied.start_obstacles
-    for target, lacks in analysis.new_pods.never_started:
-        if lacks[0] in in_templates.get(target.shown, ()):
-            continue
+    """Yield the workloads whose new pods get a node, but lack a volume or a network there."""
+    obstacles_in_templates = analysis.applied.start_obstacles
+    for target, obstacles in analysis.new_pods.never_started:
+        first = obstacles[0]
+        if first in obstacles_in_templates.get(target.shown, ()):
+            continue  # a fault of the template, such as a missing Secret, is reported separately
         wanted = wanted_pods(analysis.new_pods.applied, target)
+        blocked_pods = len(obstacles)
         origin = RiskOrigin(
             target.shown,
-            pods_would_not(len(lacks), wanted, target.shown, "start"),
-            lacks[0].clause,
+            pods_would_not(blocked_pods, wanted, target.shown, "start"),
+            first.clause,
             about="obstacle",
-            amount=len(lacks),
+            amount=blocked_pods,
             blames_other_object=True,
         )
-        yield start_topic(lacks[0]), origin
+        yield start_topic(first), origin

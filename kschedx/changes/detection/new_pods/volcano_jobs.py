@@ -1,7 +1,8 @@
-"""Simulates the scheduling of the new Volcano jobs in the manifests.
+"""Simulates the scheduling of the new Volcano jobs in the manifests: would they start?
 
-The pods of all other workloads are scheduled first. Then all jobs are scheduled together in one
-session, which is one scheduling cycle of Volcano.
+Volcano starts a job only if enough of its pods fit at once, so these pods cannot be placed one by
+one. The pods of all other workloads are scheduled first. Then all jobs are scheduled together in
+one session, which is one scheduling cycle of Volcano.
 """
 
 from collections.abc import Sequence
@@ -26,18 +27,21 @@ class JobOutcome(Record):
     group: GroupExplanation | None
     """Volcano's decision about the job's PodGroup, or None if the decision is unknown."""
     unknown_reason: str = ""
+    """Why the decision is unknown; empty if `group` has one."""
 
 
 def schedule_new_jobs(jobs: Sequence[VolcanoJob], applied: SimulatedApply) -> list[JobOutcome]:
     """Simulate one Volcano scheduling cycle for all new jobs, and return each job's outcome."""
     cluster = applied.world.cluster
     server = applied.control_plane.server
+    # Create what Volcano's job controller would: a PodGroup for each job, and its pods.
     objects: list[Object] = []
     for job in jobs:
         group = PodGroup(metadata=job.metadata)
         pods = list(pods_of_job(job, group, cluster.snapshot, server))
         objects += [group_of_new_job(job, [cluster.view(pod) for pod in pods]), *pods]
-    scheduler = applied.control_plane.scheduler_for(next(o for o in objects if isinstance(o, Pod)))
+    first_pod = next(item for item in objects if isinstance(item, Pod))
+    scheduler = applied.control_plane.scheduler_for(first_pod)
     reason = ""
     if Ability.BATCH not in scheduler.abilities:
         reason = f"{scheduler.name} cannot {Ability.BATCH.value}"

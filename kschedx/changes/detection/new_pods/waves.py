@@ -1,8 +1,9 @@
 """Finds the pods that need an object of a later sync wave of Argo CD.
 
-Argo CD applies a wave only when the one before is healthy and its hooks have completed. So such a
-pod waits for an object that waits for it. So does a claim that is bound only for a pod of a later
-wave. A Namespace does not count, as Argo CD moves it before its first user.
+Argo CD applies a wave only when the one before is healthy and its hooks have completed. So if a
+Deployment in wave 0 mounts a new ConfigMap of wave 1, each waits for the other, and the sync stops.
+The same happens to a WaitForFirstConsumer claim whose first pod is in a later wave. A Namespace
+does not count, as Argo CD moves it before its first user.
 
 Upstream: argoproj/argo-cd docs/user-guide/sync-waves.md.
 """
@@ -29,112 +30,148 @@ from kschedx.model.snapshot.files.hooks import SYNC_WAVE
 from kschedx.model.snapshot.files.manifests import Manifests
 from kschedx.model.snapshot.kinds import BY_NAME
 
-_CLAIM: Final = PersistentVolumeClaim.kind_name
-_WHY: Final = Row(Label.WHY, "Argo CD starts a wave only when the one before it is healthy")
+_CLAIM_KIND: Final = PersistentVolumeClaim.kind_name
+_WAVE_ORDER_ROW: Final = Row(
+    Label.WHY, "Argo CD starts a wave only when the one before it is healthy"
+)
 
 
 def wave_obstacles(plan: ApplyPlan) -> Iterator[Obstacle]:
-    """Yield each hook, workload or claim that comes before what it needs."""
+    """Yield each hook, workload or claim that is in an earlier wave than an object it needs."""
     manifests = plan.manifests
-    if not any(
-        SYNC_WAVE in each.item.metadata.annotations for each in manifests.documents.values()
-    ):
+    documents = manifests.documents.values()
+    if not any(SYNC_WAVE in document.item.metadata.annotations for document in documents):
         return
     for item in manifests.items:
         if isinstance(item, WITH_PODS) and manifests.hook_rules.runs(item) and replicas_of(item):
-            user = ObjectName.of(item)
-            for kind, name in _needs(manifests, item):
-                later = _in_later_wave(manifests, user, kind, name)
-                if later is not None and _is_missing(plan, kind, name, item):
-                    yield _too_early(manifests, user, later)
+            workload = ObjectName.of(item)
+            for kind, name in _needed_objects(manifests, item):
+                needed = _find_in_later_wave(manifests, workload, kind, name)
+                if needed is not None and _is_missing(plan, kind, name, item):
+                    yield _early_workload_obstacle(manifests, workload, needed)
                     break
         elif isinstance(item, PersistentVolumeClaim):
-            yield from _early_claim(plan, item)
+            yield from _check_claim(plan, item)
 
 
-def _needs(manifests: Manifests, item: Object) -> Iterator[tuple[str, str]]:
+def _needed_objects(manifests: Manifests, item: Object) -> Iterator[tuple[str, str]]:
+    """Yield the kind and name of each object that the workload's pods need in order to start.
+
+    The name is empty for a class that the pods do not set.
+    """
     spec = template_of(item).spec
-    yield from ((_CLAIM, name) for name in named_claims(spec))
+    yield from ((_CLAIM_KIND, name) for name in named_claims(spec))
+    # kschedx keeps the serviceAccountName of a manifest's template in an annotation of its own.
     if (account := item.metadata.annotations.get(ACCOUNT, "default")) != "default":
         yield "ServiceAccount", account
     yield "PriorityClass", spec.priority_class_name
     yield "RuntimeClass", spec.runtime_class_name or ""
-    required = requirements_of(item, manifests.written) or ()
-    yield from ((each.kind, each.name) for each in required if not each.is_for_images)
+    for required in requirements_of(item, manifests.written) or ():
+        if not required.is_for_images:  # an image may be pulled without its pull Secret
+            yield required.kind, required.name
 
 
-def _in_later_wave(
-    manifests: Manifests, user: ObjectName, kind: str, name: str
+def _find_in_later_wave(
+    manifests: Manifests, dependent: ObjectName, kind: str, name: str
 ) -> ObjectName | None:
-    """Return the object of this name that the same application has in a later wave."""
-    phase, wave = manifests.wave(user.parts)
+    """Return the object with this kind and name, if it is in a later wave than `dependent`.
+
+    Return None otherwise. Waves are only comparable within one Application and one sync phase.
+    """
+    phase, wave = manifests.wave(dependent.parts)
     is_namespaced = not kind.endswith("Class")
     for key in manifests.documents:
-        if (key[0], key[2]) == (kind, name) and (not is_namespaced or key[1] == user.namespace):
-            its_phase, its_wave = manifests.wave(key)
-            is_same = manifests.deployer(key).name == manifests.deployer(user.parts).name
-            return ObjectName(*key) if is_same and its_phase == phase and its_wave > wave else None
+        other_kind, other_namespace, other_name = key
+        if (other_kind, other_name) != (kind, name):
+            continue
+        if is_namespaced and other_namespace != dependent.namespace:
+            continue
+        other_phase, other_wave = manifests.wave(key)
+        is_same_app = manifests.deployer(key).name == manifests.deployer(dependent.parts).name
+        is_later = is_same_app and other_phase == phase and other_wave > wave
+        return ObjectName(*key) if is_later else None
     return None
 
 
-def _is_missing(plan: ApplyPlan, kind: str, name: str, user: Object) -> bool:
-    """Return whether the cluster is known to lack an object, which the base does not have."""
+def _is_missing(plan: ApplyPlan, kind: str, name: str, dependent: Object) -> bool:
+    """Return whether the object that `dependent` needs is known not to exist before the sync."""
     cluster = plan.before
-    base = plan.base.documents if plan.base else {}
-    if any((key[0], key[2]) == (kind, name) for key in base):
+    # The base is the manifests of the previous sync, whose objects exist.
+    base_keys = plan.base.documents if plan.base else {}
+    if any((other_kind, other_name) == (kind, name) for other_kind, _, other_name in base_keys):
         return False
-    if kind in CONFIG_KINDS:  # they are not read, so only a base or a first sync shows it
-        workloads = (target.before for target in plan.targets)
-        return plan.base is not None or not any(workloads)
-    known = BY_NAME[kind].type
-    is_stored = cluster.get(known, name) or cluster.get(known, f"{user.namespace}/{name}")
-    return cluster.read(known) and not is_stored
+    if kind in CONFIG_KINDS:
+        # ConfigMaps and Secrets are not read from the cluster. One is known to be new only if the
+        # base lacks it, or if none of the workloads exists yet, as in a first sync.
+        return plan.base is not None or not any(target.before for target in plan.targets)
+    object_type = BY_NAME[kind].type
+    namespaced_key = f"{dependent.namespace}/{name}"
+    is_stored = cluster.get(object_type, name) or cluster.get(object_type, namespaced_key)
+    return cluster.read(object_type) and not is_stored
 
 
-def _early_claim(plan: ApplyPlan, claim: PersistentVolumeClaim) -> Iterator[Obstacle]:
-    """Yield a new claim that waits for its first pod, which a later wave creates."""
+def _check_claim(plan: ApplyPlan, claim: PersistentVolumeClaim) -> Iterator[Obstacle]:
+    """Yield an obstacle if a new claim waits for its first pod, which a later wave creates."""
     manifests = plan.manifests
     name = ObjectName.of(claim)
     cluster = plan.with_policies
-    admitted = Admission(cluster, plan.sync.release).claim(claim)
-    storage = cluster.get(StorageClass, storage_class_name(admitted))
-    if storage is None or storage.volume_binding_mode != WAIT_FOR_FIRST_CONSUMER:
+    admitted = Admission(cluster, plan.sync.release).claim(claim)  # this sets the default class
+    storage_class = cluster.get(StorageClass, storage_class_name(admitted))
+    if storage_class is None or storage_class.volume_binding_mode != WAIT_FOR_FIRST_CONSUMER:
         return
-    if claim.spec.volume_name or not _is_missing(plan, _CLAIM, claim.name, claim):
+    if claim.spec.volume_name or not _is_missing(plan, _CLAIM_KIND, claim.name, claim):
         return
-    users = [
-        _in_later_wave(manifests, name, item.kind_name, item.name)
-        for item in manifests.items
-        if isinstance(item, WITH_PODS) and item.namespace == claim.namespace
-        if (_CLAIM, claim.name) in _needs(manifests, item)
-    ]
-    if not users or None in users:
+
+    consumer_waves: list[int] = []
+    for item in manifests.items:
+        if not isinstance(item, WITH_PODS) or item.namespace != claim.namespace:
+            continue
+        if (_CLAIM_KIND, claim.name) not in _needed_objects(manifests, item):
+            continue
+        consumer = _find_in_later_wave(manifests, name, item.kind_name, item.name)
+        if consumer is None:
+            return  # this workload does not wait for the claim's wave, and gets the claim bound
+        consumer_waves.append(_wave_number(manifests, consumer))
+    if not consumer_waves:
         return
-    wave = min(manifests.wave(user.parts)[1] for user in users if user)
+
+    wave_of_pods = min(consumer_waves)
     origin = RiskOrigin(
         name,
-        f"{name} would stop the sync in wave {manifests.wave(name.parts)[1]}",
-        f"it stays Pending until its first pod is created in wave {wave}",
-        (_WHY,),
-        facts=ClaimBeforePods(wave),
+        f"{name} would stop the sync in wave {_wave_number(manifests, name)}",
+        f"it stays Pending until its first pod is created in wave {wave_of_pods}",
+        (_WAVE_ORDER_ROW,),
+        facts=ClaimBeforePods(wave_of_pods),
         about="sync wave",
     )
     yield RiskTopic.UNUSABLE_CLAIM, origin
 
 
-def _too_early(manifests: Manifests, user: ObjectName, later: ObjectName) -> Obstacle:
-    is_claim = later.kind == _CLAIM
-    needed = f"{later.kind} {later.name}"
-    topic = RiskTopic.CANNOT_START if later.kind in CONFIG_KINDS else RiskTopic.POD_REFUSED
-    own = manifests.wave(user.parts)[1]
-    wave = manifests.wave(later.parts)[1]
+def _early_workload_obstacle(
+    manifests: Manifests, workload: ObjectName, needed: ObjectName
+) -> Obstacle:
+    """Return the obstacle of a workload whose pods need an object of a later wave."""
+    is_claim = needed.kind == _CLAIM_KIND
+    if is_claim:
+        topic = RiskTopic.UNUSABLE_CLAIM
+    elif needed.kind in CONFIG_KINDS:
+        topic = RiskTopic.CANNOT_START
+    else:  # admission refuses a pod whose ServiceAccount or class does not exist
+        topic = RiskTopic.POD_REFUSED
+    wave_of_pods = _wave_number(manifests, workload)
     origin = RiskOrigin(
-        user,
-        f"{user} would stop the sync in wave {own}",
-        f"its {needed} is only created in wave {wave}",
-        (_WHY,),
-        facts=NeedsLaterWave(later, own),
-        suspects=tuple(suspects.claim_name(later.name)) if is_claim else (),
+        workload,
+        f"{workload} would stop the sync in wave {wave_of_pods}",
+        f"its {needed.kind} {needed.name} is only created in wave "
+        f"{_wave_number(manifests, needed)}",
+        (_WAVE_ORDER_ROW,),
+        facts=NeedsLaterWave(needed, wave_of_pods),
+        suspects=tuple(suspects.claim_name(needed.name)) if is_claim else (),
         about="sync wave",
     )
-    return RiskTopic.UNUSABLE_CLAIM if is_claim else topic, origin
+    return topic, origin
+
+
+def _wave_number(manifests: Manifests, name: ObjectName) -> int:
+    _, wave = manifests.wave(name.parts)
+    return wave

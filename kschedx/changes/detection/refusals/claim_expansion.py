@@ -1,4 +1,9 @@
-"""What becomes of a StatefulSet's existing claims when its volumeClaimTemplates change."""
+"""Works out what becomes of a StatefulSet's existing claims if its volumeClaimTemplates change.
+
+The API server refuses such a change, so the user has to recreate the StatefulSet. Even then, a
+larger template applies only to the claims of new replicas. This module gives the `kubectl patch
+pvc` commands that grow the existing claims, or a note on why it cannot give any.
+"""
 
 import re
 from typing import Final, NamedTuple
@@ -16,7 +21,7 @@ from kschedx.model.snapshot.snapshot import Snapshot
 
 
 class ClaimExpansionPlan(NamedTuple):
-    """The commands that give the existing claims their new size, and the rows on these claims."""
+    """The commands that give the existing claims their new size, and notes on them for the user."""
 
     rows: tuple[Row, ...] = ()
     commands: tuple[str, ...] = ()
@@ -26,37 +31,60 @@ _NEVER_SHRINKS: Final = Row(Label.HARM, "an expanded volume cannot shrink again"
 
 
 def expansion_of(old: Rollable, new: Rollable, cluster: Snapshot) -> ClaimExpansionPlan:
-    """Return how to expand the claims. A larger template only applies to those of new replicas."""
-    sizes = {each.metadata.name: _size(each) for each in old.claim_templates}
-    grown = [t for t in new.claim_templates if _size(t) > sizes.get(t.metadata.name, _size(t))]
+    """Return how to grow the claims of the workload `old` to the sizes in its version `new`.
+
+    The plan has commands only if every claim that is too small is known to be expandable. It is
+    empty if `old` has no volumeClaimTemplates.
+    """
+    old_sizes = {template.metadata.name: _size(template) for template in old.claim_templates}
+    grown = []
+    for template in new.claim_templates:
+        size = _size(template)
+        if size > old_sizes.get(template.metadata.name, size):  # a new template has no claims yet
+            grown.append(template)
     if not grown:
-        return _note("existing claims stay as they are") if sizes else ClaimExpansionPlan()
+        return (
+            _plan_with_note("existing claims stay as they are")
+            if old_sizes
+            else ClaimExpansionPlan()
+        )
     commands = []
     for template in grown:
         claims = _claims_from(template, old, cluster)
-        small = [claim for claim in claims if _size(claim) < _size(template)]
-        classes = [cluster.get(StorageClass, storage_class_name(claim)) for claim in small]
-        for each in filter(None, classes):
-            is_known = each.allow_volume_expansion is not None or not cluster.may_lack_fields
-            if is_known and not each.allow_volume_expansion:
-                why = f"StorageClass {each.name} does not allow expansion"
-                return _note(f"existing claims keep their size: {why}")
-        is_bound = all(claim.status.phase == "Bound" for claim in small)
-        if not (claims and is_bound and all(c and c.allow_volume_expansion for c in classes)):
-            return _note("expand each existing claim too, if its StorageClass allows that")
-        if small:
+        too_small = [claim for claim in claims if _size(claim) < _size(template)]
+        classes = [cluster.get(StorageClass, storage_class_name(claim)) for claim in too_small]
+        for storage_class in filter(None, classes):
+            # An absent allowVolumeExpansion means false, unless the input may omit the field.
+            allows_expansion = storage_class.allow_volume_expansion
+            is_known = allows_expansion is not None or not cluster.may_lack_fields
+            if is_known and not allows_expansion:
+                return _plan_with_note(
+                    "existing claims keep their size: "
+                    f"StorageClass {storage_class.name} does not allow expansion"
+                )
+        # The API server lets only a bound claim grow.
+        are_bound = all(claim.status.phase == "Bound" for claim in too_small)
+        are_expandable = all(
+            storage_class and storage_class.allow_volume_expansion for storage_class in classes
+        )
+        if not (claims and are_bound and are_expandable):
+            return _plan_with_note(
+                "expand each existing claim too, if its StorageClass allows that"
+            )
+        if too_small:
             requests = {"storage": template.spec.resources.requests["storage"]}
             patch = compact_json({"spec": {"resources": {"requests": requests}}})
-            names = sorted(claim.name for claim in small)
+            names = sorted(claim.name for claim in too_small)
             commands.append(kubectl("patch", "pvc", *names, "-n", old.namespace, "-p", patch))
     if not commands:
-        return _note("the existing claims have the new size already")
+        return _plan_with_note("the existing claims have the new size already")
     return ClaimExpansionPlan(
         (_NEVER_SHRINKS, Row(Label.NOTE, "the expansion is not simulated")), tuple(commands)
     )
 
 
-def _note(text: str) -> ClaimExpansionPlan:
+def _plan_with_note(text: str) -> ClaimExpansionPlan:
+    """Return a plan that has no commands, and only this note."""
     return ClaimExpansionPlan((Row(Label.NOTE, text),))
 
 
@@ -67,5 +95,8 @@ def _size(claim: PersistentVolumeClaim | PersistentVolumeClaimTemplate) -> int:
 def _claims_from(
     template: PersistentVolumeClaimTemplate, owner: Rollable, cluster: Snapshot
 ) -> list[PersistentVolumeClaim]:
-    key = re.escape(f"{owner.namespace}/{template.metadata.name}-{owner.name}-") + r"\d+"
-    return [c for name, c in cluster.all(PersistentVolumeClaim).items() if re.fullmatch(key, name)]
+    """Return the existing claims that were made from one of the workload's templates."""
+    # The StatefulSet controller names each claim TEMPLATE-STATEFULSET-ORDINAL.
+    pattern = re.escape(f"{owner.namespace}/{template.metadata.name}-{owner.name}-") + r"\d+"
+    claims = cluster.all(PersistentVolumeClaim)
+    return [claim for key, claim in claims.items() if re.fullmatch(pattern, key)]

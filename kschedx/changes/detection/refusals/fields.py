@@ -1,4 +1,9 @@
-"""The fields of manifests that the API server rejects."""
+"""Lists the fields of manifests that the API server rejects, sorted by the kind of reason.
+
+An `ApplyPlan` has already sent every manifest to a model of the API server, and has recorded the
+problems of each write. The functions here select from those: a changed immutable field, a value of
+the wrong format, an apiVersion that is not served, or a conflict in a server-side apply.
+"""
 
 from collections.abc import Iterator
 
@@ -16,14 +21,19 @@ from kschedx.model.snapshot.kinds import BY_NAME
 def refused_fields(
     plan: ApplyPlan, *, certain: bool = True
 ) -> Iterator[tuple[ObjectName, InvalidField]]:
-    """Yield each field whose new value the API server rejects, with the name of its object.
+    """Yield each field whose new value does not agree with its object, with that object's name.
 
-    Without `certain`, yield those that it may or may not reject instead.
+    An example is a change of an immutable field. If `certain` is False, yield the fields that the
+    API server may or may not reject instead.
     """
     if certain:
-        yield from ((t.shown, invalid) for t in plan.targets for invalid in t.refused)
-        yield from ((each.shown, each.refused) for each in plan.resources if each.refused)
+        for target in plan.targets:  # the workloads and bare pods of the manifests
+            yield from ((target.shown, invalid) for invalid in target.refused)
+        for resource in plan.resources:  # the custom resources of operators
+            if resource.refused:
+                yield resource.shown, resource.refused
     for name, invalid in problems_in(plan, ValidationFault.COMBINATION):
+        # Kinds with pods are judged as targets. A hook's earlier object is normally deleted first.
         is_hook = plan.manifests.hook_rules.events(plan.manifests.documents[name.parts].item)
         has_pods = name.kind in BY_NAME and BY_NAME[name.kind].type_if_loaded in WITH_PODS
         if invalid.is_certain == certain and not (is_hook or has_pods):
@@ -33,9 +43,9 @@ def refused_fields(
 def problems_in(
     plan: ApplyPlan, fault: ValidationFault
 ) -> Iterator[tuple[ObjectName, InvalidField]]:
-    """Yield the problems of one kind, each with the name of its object."""
+    """Yield the problems of all writes with this kind of fault, each with its object's name."""
     for name, write in plan.sync.writes.items():
-        yield from ((name, each) for each in write.problems if each.fault is fault)
+        yield from ((name, problem) for problem in write.problems if problem.fault is fault)
 
 
 def invalid_fields(plan: ApplyPlan) -> Iterator[tuple[ObjectName, InvalidField]]:
@@ -45,12 +55,18 @@ def invalid_fields(plan: ApplyPlan) -> Iterator[tuple[ObjectName, InvalidField]]
 
 
 def unserved(plan: ApplyPlan) -> Iterator[tuple[ObjectName, InvalidField]]:
-    """Yield the manifests that are not served, unless they may be the files of another tool."""
-    return (pair for pair in problems_in(plan, ValidationFault.NOT_SERVED) if pair[1].remedy)
+    """Yield the manifests whose kind or apiVersion the API server does not serve."""
+    for name, problem in problems_in(plan, ValidationFault.NOT_SERVED):
+        # Without a correction, the kind resembles no known one. The file may be for another tool.
+        if problem.remedy:
+            yield name, problem
 
 
 def conflict_of(target: Target) -> RiskOrigin:
-    """Return why a server-side apply of a workload fails."""
+    """Return the report that a server-side apply of the workload fails with a conflict.
+
+    That happens if the manifest changes a field that another field manager has set.
+    """
     fields = [f"spec.{field}" for field in target.overwrites]
     names = join_names(fields)
     scaling = target.scaling

@@ -1,4 +1,9 @@
-"""The words and fields for the manifests that the API server refuses, or may."""
+"""Turns the manifests that the API server refuses, or may refuse, into problems to report.
+
+Each problem is a `RiskOrigin`: the object, a headline such as "the API server would refuse
+Deployment shop/web", the cause, and the fields at whose line it is shown. An `Obstacle` pairs it
+with a `RiskTopic`, which is the kind of problem. An uncertain refusal becomes a `Doubt`.
+"""
 
 from collections.abc import Iterator
 from typing import Final
@@ -20,39 +25,45 @@ from kschedx.model.api.served_kinds import served_kinds
 from kschedx.model.api.validation import InvalidField
 from kschedx.model.cluster.references import ObjectName
 
-_TOOLS: Final = "kubectl and a server-side apply refuse it, and other tools drop the field"
+_UNKNOWN_FIELD_ROW: Final = Row(
+    Label.WHY, "kubectl and a server-side apply refuse it, and other tools drop the field"
+)
 
 
 def refusals_in(plan: ApplyPlan) -> Iterator[Obstacle]:
     """Yield each refusal of a write, and each unknown field that a tool may refuse or drop."""
     for name, invalid in invalid_fields(plan):
-        yield RiskTopic.INVALID_VALUE, _origin(name, invalid)
+        yield RiskTopic.INVALID_VALUE, _refusal_origin(name, invalid)
     for name, refused in refused_fields(plan):
-        origin = replace(_origin(name, refused), facts=RefusedChange(refused))
+        origin = replace(_refusal_origin(name, refused), facts=RefusedChange(refused))
         yield RiskTopic.IMMUTABLE_FIELD, origin
     for name, write in plan.sync.writes.items():
         for unknown in write.ignored:
-            origin = replace(_origin(name, unknown, "may"), rows=(Row(Label.WHY, _TOOLS),))
+            origin = replace(_refusal_origin(name, unknown, "may"), rows=(_UNKNOWN_FIELD_ROW,))
             yield RiskTopic.UNKNOWN_FIELD, origin
         for dropped in write.dropped:
             headline = f"Flux would silently drop a field of {name}"
-            yield RiskTopic.DROPPED_FIELD, replace(_origin(name, dropped), headline=headline)
+            yield (
+                RiskTopic.DROPPED_FIELD,
+                replace(_refusal_origin(name, dropped), headline=headline),
+            )
     for name, refused in unserved(plan):
         if not _may_be_served(name, plan):
-            yield RiskTopic.NOT_SERVED, _not_served(name, refused, plan)
-    for target in (each for each in plan.targets if each.conflicts):
+            yield RiskTopic.NOT_SERVED, _not_served_origin(name, refused, plan)
+    conflicting = (target for target in plan.targets if target.conflicts)
+    for target in conflicting:
         yield RiskTopic.CONFLICT, conflict_of(target)
 
 
 def possible_refusals(plan: ApplyPlan) -> Iterator[Doubt]:
-    """Yield the refusals that depend on what is not known."""
+    """Yield a doubt for each refusal that depends on something unknown, such as the version."""
     for name, refused in refused_fields(plan, certain=False):
-        origin = replace(_origin(name, refused, "may"), cause=(refused.message,))
+        origin = replace(_refusal_origin(name, refused, "may"), cause=(refused.message,))
         yield Doubt.of(origin, DoubtCode.MAY_BE_REFUSED)
     for name, refused in unserved(plan):
         if _may_be_served(name, plan):
             origin = replace(
-                _not_served(name, refused, plan),
+                _not_served_origin(name, refused, plan),
                 headline=f"the API server may refuse {name}",
                 facts=UnknownRelease(),
                 about="apiVersion",
@@ -61,19 +72,25 @@ def possible_refusals(plan: ApplyPlan) -> Iterator[Doubt]:
 
 
 def _may_be_served(name: ObjectName, plan: ApplyPlan) -> bool:
+    """Return whether the cluster's version is a guess, and some version serves the manifest."""
     manifest = plan.manifests.documents[name.parts]
     return plan.sync.release.is_assumed and (manifest.api_version, manifest.kind) in served_kinds()
 
 
-def _origin(name: ObjectName, invalid: InvalidField, verb: str = "would") -> RiskOrigin:
+def _refusal_origin(name: ObjectName, invalid: InvalidField, verb: str = "would") -> RiskOrigin:
+    """Return the report that the API server "would" or "may" refuse an object for one field."""
     headline = f"the API server {verb} refuse {name}"
     fields = suspects.of_invalid(invalid)
     return RiskOrigin(name, headline, invalid.message, suspects=fields, about=invalid.field)
 
 
-def _not_served(name: ObjectName, refused: InvalidField, plan: ApplyPlan) -> RiskOrigin:
+def _not_served_origin(name: ObjectName, refused: InvalidField, plan: ApplyPlan) -> RiskOrigin:
     assert refused.remedy is not None
     manifest = plan.manifests.documents[name.parts]
-    ((field, _),) = refused.remedy.values
-    origin = replace(_origin(name, refused), suspects=suspects.at(field), cause=(refused.why,))
+    # The correction sets exactly one field, "apiVersion" or "kind". That is the one at fault.
+    (correction,) = refused.remedy.values
+    field, _ = correction
+    origin = replace(
+        _refusal_origin(name, refused), suspects=suspects.at(field), cause=(refused.why,)
+    )
     return replace(origin, facts=UnservedKind(refused, manifest))

@@ -1,7 +1,11 @@
-"""DrainAnalysis: how a drain or a node upgrade ends, over all that a snapshot leaves open."""
+"""Decides how a drain or a node upgrade ends, from several simulations of it.
+
+A snapshot leaves some things open, such as the order of events and how long pods take to stop. So a
+drain is simulated in several "runs". It is stuck if all of them are, and "at risk" if the worst run
+is stuck and another one completes. An outcome that is a `finding` is one of those two.
+"""
 
 from collections.abc import Iterator, Sequence
-from itertools import islice
 from typing import Final, Self
 
 from kschedx.base.record import Record, cached_property
@@ -40,11 +44,13 @@ class DrainAnalysis(Record, dict=True):
     """The analysis of a drain, or of all drains of a script."""
 
     seen: DecidingRuns
+    """The worst run and, if that fails while another succeeds, the best one."""
 
     @classmethod
     def of(cls, runs: Sequence[SimulatedMaintenance]) -> Self:
         """Analyse a drain that was simulated in these orders of events."""
         seen = deciding_runs(runs)
+        # Even if every run succeeds, a Pending pod whose fate is unknown may take needed room.
         if seen.best is None and seen.worst.succeeds:
             seen.worst.doubt_undecided_pods()
         return cls(seen)
@@ -55,6 +61,7 @@ class DrainAnalysis(Record, dict=True):
 
     @property
     def best(self) -> SimulatedMaintenance:
+        """A run that succeeds although the worst one fails, or else the worst run itself."""
         return self.seen.best or self.worst
 
     @cached_property
@@ -64,28 +71,34 @@ class DrainAnalysis(Record, dict=True):
 
     @cached_property
     def outcome(self) -> DrainOutcome:
+        """The outcome over all runs."""
         if self.seen.best is not None:
             return DrainOutcome.AT_RISK if self.worst.world.settled else DrainOutcome.NOT_CHECKED
-        if self.run.outcome is DrainOutcome.COMPLETES and (
-            self.worst.needing_recovery(self.run.losing) or eviction_webhooks(self.worst.world)
-        ):
+        if self.run.outcome is not DrainOutcome.COMPLETES:
+            return self.run.outcome
+        # The drain completes in the simulation. But a loss may rest only on the assumption that new
+        # pods stay not Ready, and a webhook that is not simulated may refuse an eviction.
+        if self.worst.needing_recovery(self.run.losing) or eviction_webhooks(self.worst.world):
             return DrainOutcome.NOT_CHECKED
-        return self.run.outcome
+        return DrainOutcome.COMPLETES
 
     @cached_property
     def blockers(self) -> Blockers | None:
-        """All that stops the drain; None if nothing does."""
+        """Everything that stops the drain, also on later nodes; None if nothing does."""
         if self.outcome is DrainOutcome.BY_FORCE:
-            patient = without_force(self.worst)
-            return find_blockers(patient) if patient.blocked else None
+            # The upgrade has removed a node with its pods. Find out why those did not leave.
+            unforced = without_force(self.worst)
+            return find_blockers(unforced) if unforced.blocked else None
         return find_blockers(self.worst) if self.outcome.finding else None
 
     @cached_property
     def end_state(self) -> DrainEndState:
+        """How the drain ends, including the harm on nodes that a stuck drain does not reach."""
         return end_state_beyond_blockers(self.run, self.blockers)
 
     @cached_property
     def pools(self) -> tuple[Pool, ...]:
+        """The node pools that the drained nodes belong to."""
         plan = self.worst.maintenance
         return tuple(pools_of(plan.cluster).containing(plan.nodes))
 
@@ -95,6 +108,7 @@ class DrainAnalysis(Record, dict=True):
         plan = self.worst.maintenance
         count = len(plan.nodes)
         nodes = inflect(count, plan.nodes[0], f"{count} nodes")
+        # A pool that is not labelled has a name that kschedx has made up.
         if count > _FEW_NODES and len(self.pools) == 1 and self.pools[0].is_labelled:
             pool = f"pool {self.pools[0].name}"
             nodes = pool if count == len(self.pools[0].nodes) else f"{nodes} of {pool}"
@@ -105,38 +119,43 @@ class DrainAnalysis(Record, dict=True):
         """The pod at which the drain stops, with its workload; None if it does not stop."""
         if (blockers := self.blockers) is None or not self.outcome.finding:
             return None
+        # If a budget would stop the drain even with a missing option such as --force, name that.
         run = blockers.with_options if blockers.has_budget_behind_options else blockers.stuck
         first = run.blocked[0]
-        return first, ObjectName(
-            *(run.world.store.workload_of(first.pod) or Owner.of(first.pod.pod))
-        )
+        owner = run.world.store.workload_of(first.pod) or Owner.of(first.pod.pod)
+        return first, ObjectName(*owner)
 
     def summarizer(self, effects: tuple[Effect, ...]) -> DrainSummarizer:
+        """Return the object that words the result, given the effects on workloads in all runs."""
         return DrainSummarizer(
             self.worst, self.run, self.outcome, self.end_state, effects, self.blockers
         )
 
     def summary(self, effects: tuple[Effect, ...]) -> DrainSummary:
+        """Return the explanation of the drain for the user, with its doubts."""
         return self.summarizer(effects).summary().with_rows(*_unsure_rows(self.seen))
 
     @property
     def prediction(self) -> str:
-        """What the drain does if it has no risk."""
+        """The clause for a drain without a risk: that it completes, and how long it takes."""
+        # Give no duration if it is mostly a grace period, which the pod may not use up.
         if not self.run.seconds or any(long_grace_period(self.worst, self.run)):
             return f"{self.subject} would complete"
         return f"{self.subject} would complete in about {format_rounded(self.run.seconds)}"
 
 
-def _unsure_rows(seen: DecidingRuns) -> Iterator[Row]:
-    """Yield the doubts that follow from several runs, or from assumptions."""
-    yield from (Row(Label.UNSURE, clause) for clause in seen.depends_on)
-    if seen.earlier is not None and seen.earlier.blocked:
-        yield Row(Label.UNSURE, f"it may also get stuck{blocked_summary(seen.earlier).ending}")
-    yield from map(
-        assumption_row, islice(assumptions_on(created_pods(seen.worst), assumed=True), 1)
-    )
+def _unsure_rows(runs: DecidingRuns) -> Iterator[Row]:
+    """Yield the doubts that follow from comparing runs, and one assumption about new pods."""
+    for clause in runs.depends_on:
+        yield Row(Label.UNSURE, clause)
+    if runs.earlier is not None and runs.earlier.blocked:
+        yield Row(Label.UNSURE, f"it may also get stuck{blocked_summary(runs.earlier).ending}")
+    # For example, a webhook is assumed to add a sidecar to the new pods.
+    assumption = next(assumptions_on(created_pods(runs.worst), assumed=True), None)
+    if assumption is not None:
+        yield assumption_row(assumption)
 
 
 def created_pods(simulated: SimulatedMaintenance) -> Iterator[Pod]:
-    """Yield the pods that replace the evicted ones."""
+    """Yield the pods that are created during the drain, such as replacements of evicted pods."""
     return (event.pod.pod for event in simulated.world.events if event.code == "created")

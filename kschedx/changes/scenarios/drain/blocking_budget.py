@@ -1,4 +1,9 @@
-"""Why a disruption budget stops a drain."""
+"""Explains to the user why a PodDisruptionBudget stops a simulated drain.
+
+The budget may never allow an eviction, or may wait for a replacement pod that stays Pending. An
+operator may also use its own budget to hold evictions back, for example until a database has
+switched over. Throughout, `key` is a budget's "namespace/name".
+"""
 
 from collections.abc import Sequence
 
@@ -18,92 +23,107 @@ from kschedx.replay.simulate.controllers.disruption import covered_pods, uncount
 from kschedx.replay.simulate.live_pod import LivePod
 
 
-def budget_summary(simulated: SimulatedMaintenance, first: UnevictedPod) -> DrainSummary:
-    """Explain why the budgets of the pod `first` keep it on its node."""
-    key = first.budgets[0]
-    workload = simulated.world.store.workload_of(first.pod)
-    if first.why is BlockReason.SEVERAL_BUDGETS:
-        summary = _several_budgets(simulated, first)
-    elif obstacle := simulated.operators.obstacle(key, first.pod):
-        summary = _of_operator(simulated, key, obstacle)
+def budget_summary(simulated: SimulatedMaintenance, blocked: UnevictedPod) -> DrainSummary:
+    """Explain why the budgets of the pod `blocked` keep it on its node."""
+    key = blocked.budgets[0]
+    workload = simulated.world.store.workload_of(blocked.pod)
+    if blocked.why is BlockReason.SEVERAL_BUDGETS:
+        summary = _explain_several_budgets(simulated, blocked)
+    elif hold := simulated.operators.obstacle(key, blocked.pod):
+        summary = _explain_operator_hold(simulated, key, hold)
     else:
-        summary = _of_numbers(simulated, first)
-    if first.why is not BlockReason.SEVERAL_BUDGETS and simulated.operators.unknown_owner(key):
+        summary = _explain_by_pod_counts(simulated, blocked)
+    # An operator whose rules are not known owns the budget, and may change it during the drain.
+    if blocked.why is not BlockReason.SEVERAL_BUDGETS and simulated.operators.unknown_owner(key):
         cause = f"PodDisruptionBudget {key} blocks it, but may be lifted by its owner"
-        rule = format_budget_limit(_budget(simulated, key).spec)
-        pods = format_count(_budget(simulated, key).status.expected_pods, "pod")
+        budget = _budget(simulated, key)
+        rule = format_budget_limit(budget.spec)
+        pods = format_count(budget.status.expected_pods, "pod")
         summary = replace(summary, cause=cause).with_rows(Row(Label.FOUND, f"{rule}, for {pods}"))
-    is_short = summary.pending is None
-    return replace(summary, place=str(workload or f"pod {first.pod.key}")) if is_short else summary
+    if summary.pending is not None:
+        return summary  # the verdict is long already, and so does not name the workload
+    return replace(summary, place=str(workload or f"pod {blocked.pod.key}"))
 
 
 def _budget(simulated: SimulatedMaintenance, key: str) -> PodDisruptionBudget:
     return simulated.world.snapshot.all(PodDisruptionBudget)[key]
 
 
-def _several_budgets(simulated: SimulatedMaintenance, first: UnevictedPod) -> DrainSummary:
-    """Explain a pod with several budgets. One that selects it only for now comes first."""
-    keys = first.budgets
+def _explain_several_budgets(
+    simulated: SimulatedMaintenance, blocked: UnevictedPod
+) -> DrainSummary:
+    """Explain a pod that more than one budget selects."""
+    keys = blocked.budgets
     rows = (
         Row(Label.FOUND, f"PodDisruptionBudgets {join_few_names(keys)} select the pod"),
         Row(Label.WHY, "the API server evicts no pod that has more than one budget"),
     )
+    # An operator's budget may select the pod only for now. What it waits for is then the cause.
     for key in keys:
-        if obstacle := simulated.operators.obstacle(key, first.pod):
-            why = Row(Label.WHY, obstacle.reason)
-            return DrainSummary(f"PodDisruptionBudget {key} {obstacle.cause}", (why, *rows))
+        if hold := simulated.operators.obstacle(key, blocked.pod):
+            why = Row(Label.WHY, hold.reason)
+            return DrainSummary(f"PodDisruptionBudget {key} {hold.cause}", (why, *rows))
     return DrainSummary(f"{len(keys)} PodDisruptionBudgets cover the same pod", rows)
 
 
-def _of_operator(simulated: SimulatedMaintenance, key: str, obstacle: OperatorHold) -> DrainSummary:
-    why = Row(Label.WHY, obstacle.reason)
-    live = obstacle.waits_for
-    summary = DrainSummary(f"PodDisruptionBudget {key} {obstacle.cause}", (why,))
-    if live is None:
+def _explain_operator_hold(
+    simulated: SimulatedMaintenance, key: str, hold: OperatorHold
+) -> DrainSummary:
+    """Explain why an operator holds the eviction back, and what is wrong with the awaited pod."""
+    why = Row(Label.WHY, hold.reason)
+    awaited = hold.waits_for
+    summary = DrainSummary(f"PodDisruptionBudget {key} {hold.cause}", (why,))
+    if awaited is None:
         return summary
-    if live.node:
-        return summary.with_rows(_not_ready(simulated, [live]))
-    return replace(summary, pending=live).with_rows(*pending_rows(simulated, live))
+    if awaited.node:
+        return summary.with_rows(_not_ready_row(simulated, [awaited]))
+    return replace(summary, pending=awaited).with_rows(*pending_rows(simulated, awaited))
 
 
-def _of_numbers(simulated: SimulatedMaintenance, first: UnevictedPod) -> DrainSummary:
-    key = first.budgets[0]
+def _explain_by_pod_counts(simulated: SimulatedMaintenance, blocked: UnevictedPod) -> DrainSummary:
+    """Explain why the pod's budget counts too few Ready pods to allow an eviction."""
+    key = blocked.budgets[0]
     world = simulated.world
     budget = _budget(simulated, key)
     name = f"PodDisruptionBudget {key}"
     status = budget.status
     rule = format_budget_limit(budget.spec)
     covered = covered_pods(world, key)
-    if why := _why_not_counted(simulated, first, covered):
+    if why := _why_not_counted(simulated, blocked, covered):
         return DrainSummary(f"{name} cannot count its pods", (Row(Label.WHY, why),))
     if never_allows(budget.spec, status.expected_pods):
         pods = format_count(status.expected_pods, "pod")
         return DrainSummary(f"{name} has {rule} for {pods}, and so never allows an eviction")
+
+    # The budget would allow an eviction if all its pods were Ready. Find the one that is not.
     needed = format_count(status.desired_healthy, "Ready pod")
-    needs = Row(
+    counts_row = Row(
         Label.WHY, f"the budget ({rule}) must keep {needed}, and has {status.current_healthy}"
     )
     if refused := tuple(refused_rows(simulated.refusals(key))):
-        return DrainSummary(f"{name} waits for a pod that cannot be created", (needs, *refused))
+        cause = f"{name} waits for a pod that cannot be created"
+        return DrainSummary(cause, (counts_row, *refused))
     active = [live for live in covered if live.active]
     if pending := [live for live in active if not live.node]:
-        live = min(pending, key=simulated.is_new)
-        found = why_no_place(simulated.world, live)
-        which = "an evicted pod, which stays" if simulated.is_new(live) else f"{live.key}, which is"
-        cause = f"{name} waits for {which} Pending: {found.cause}"
-        return DrainSummary(cause, (needs, *found.rows), pending=live)
+        live = min(pending, key=simulated.is_new)  # prefer a pod that existed before the drain
+        diagnosis = why_no_place(simulated.world, live)
+        if simulated.is_new(live):
+            cause = f"{name} waits for an evicted pod, which stays Pending: {diagnosis.cause}"
+        else:
+            cause = f"{name} waits for {live.key}, which is Pending: {diagnosis.cause}"
+        return DrainSummary(cause, (counts_row, *diagnosis.rows), pending=live)
     if unready := [live for live in active if not live.ready]:
-        state = _not_ready(simulated, unready)
-        return DrainSummary(f"{name} waits for a pod that is not Ready", (needs, state))
+        state = _not_ready_row(simulated, unready)
+        return DrainSummary(f"{name} waits for a pod that is not Ready", (counts_row, state))
     if deleted := [live for live in covered if live.terminating and not live.terminal]:
         state = Row(Label.FOUND, f"pod {deleted[0].key} {why_not_removed(world, deleted[0])}")
-        return DrainSummary(f"{name} waits for a pod that is never removed", (needs, state))
-    return DrainSummary(f"{name} allows no further eviction", (needs,))
+        return DrainSummary(f"{name} waits for a pod that is never removed", (counts_row, state))
+    return DrainSummary(f"{name} allows no further eviction", (counts_row,))
 
 
-def _not_ready(simulated: SimulatedMaintenance, pods: Sequence[LivePod]) -> Row:
-    """Return the row that names a pod which has a node but is not Ready, and its fault."""
-    live = min(pods, key=simulated.is_new)
+def _not_ready_row(simulated: SimulatedMaintenance, pods: Sequence[LivePod]) -> Row:
+    """Return a row that says why one of these pods is not Ready, and counts the others."""
+    live = min(pods, key=simulated.is_new)  # prefer a pod that existed before the drain
     more = len(pods) - 1
     text = f"{pod_name(simulated.world, live)} {state_on_node(live, simulated.world)}"
     others = f", and {more} more {inflect(more, 'is', 'are')} not Ready" if more else ""
@@ -111,22 +131,27 @@ def _not_ready(simulated: SimulatedMaintenance, pods: Sequence[LivePod]) -> Row:
 
 
 def _why_not_counted(
-    simulated: SimulatedMaintenance, first: UnevictedPod, covered: list[LivePod]
+    simulated: SimulatedMaintenance, blocked: UnevictedPod, covered: list[LivePod]
 ) -> str:
-    """Return why the disruption controller cannot count the pod's budget; empty if it can."""
-    key = first.budgets[0]
+    """Return why the disruption controller cannot count the pods of a budget; empty if it can.
+
+    The budget is that of the pod `blocked`, and `covered` are all pods that it selects.
+    """
+    key = blocked.budgets[0]
     world = simulated.world
     budget = _budget(simulated, key)
     status = budget.status
     rule = format_budget_limit(budget.spec)
-    if unscaled := uncountable_pods(world, key):
-        selects = "also selects" if len(unscaled) < len(covered) else "selects"
-        pods = name_pods(unscaled, world)
+    # maxUnavailable or a percentage needs the replicas of each pod's controller. The controller of
+    # these pods, such as a DaemonSet, has none.
+    if uncountable := uncountable_pods(world, key):
+        selects = "also selects" if len(uncountable) < len(covered) else "selects"
+        pods = name_pods(uncountable, world)
         return f"it {selects} {pods}, but {rule} needs a replica count for every pod (SyncFailed)"
     if status.sync_failed and not status.disruptions_allowed:
         return "its status is SyncFailed, for an unknown reason"
     if not status.expected_pods and all(live.owner is None for live in covered):
         return f"they have no controller, but {rule} needs a replica count"
-    if first.why is BlockReason.NOT_COUNTED or not status.expected_pods:
+    if blocked.why is BlockReason.NOT_COUNTED or not status.expected_pods:
         return "its status is out of date"
     return ""

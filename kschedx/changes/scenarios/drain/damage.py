@@ -1,4 +1,9 @@
-"""The outcome of a whole drain, with the harm that it does."""
+"""Works out the harm that a whole drain does, even if its simulation stops at an early node.
+
+A user who removes the budget that blocks the first node should know that a later node then takes a
+workload down. So the end state of a stuck drain also gets the effects of the same drain without its
+blockers. An `Effect` has the numbers of one workload's Ready pods over the drain.
+"""
 
 from collections.abc import Iterator
 from typing import Final
@@ -18,35 +23,47 @@ from kschedx.replay.simulate.initial_state import InitialState
 from kschedx.replay.simulate.outcome import DrainEndState, Outcome
 
 _LONG_GRACE_SECONDS: Final = 600
+"""The shortest grace period for which the answer notes that the drain may take long."""
 
 
 def end_state_beyond_blockers(run: DrainRun, blockers: Blockers | None) -> DrainEndState:
-    """Add to a stuck drain's end the harm that it does on the later nodes, whatever unblocks it.
+    """Return a drain's end state, with the harm that follows once it is unblocked.
 
-    That leaves out the workloads of the blocking budgets. It also leaves out lasting losses if a
-    budget waits for room, which a fix may add.
+    Only harm is added that does not depend on how the user unblocks the drain. That leaves out the
+    workloads of the blocking budgets. It also leaves out lasting losses if a budget waits for
+    room, because a fix that adds room may prevent those too.
     """
     if blockers is None or blockers.unblocked is None or not run.stopped_at:
         return run.end_state
     initial = blockers.stuck.world.initial
-    later = describe(blockers.unblocked).end_state
-    keys = set(filter(initial.covered_keys, blockers.pods))
-    pods = (live for key in keys for live in initial.covered_pods(key))
-    covered = {initial.store.workload_of(live) for live in pods}
-    has_room = all(never_leaves(blockers.stuck, each) for each in blockers.pods.values())
-    effects = {each.owner: each for each in run.end_state.effects}
-    for each in later.effects:
-        if (has_room or not each.is_short) and each.owner not in covered:
-            both = effects.get(each.owner, each), each
-            effects[each.owner] = min(both, key=lambda e: (e.after.min, e.lowest.min))
-    lost_data = tuple(dict.fromkeys((*run.end_state.lost_data, *later.lost_data)))
-    return replace(run.end_state, effects=worst_first(effects.values()), lost_data=lost_data)
+    unblocked_end = describe(blockers.unblocked).end_state
+    # `blockers.pods` has one blocked pod for each blocking budget, by the budget's key.
+    budget_keys = set(filter(initial.covered_keys, blockers.pods))
+    covered_pods = (live for key in budget_keys for live in initial.covered_pods(key))
+    blocking_workloads = {initial.store.workload_of(live) for live in covered_pods}
+    is_room_irrelevant = all(
+        never_leaves(blockers.stuck, blocked) for blocked in blockers.pods.values()
+    )
+
+    worst_by_owner = {effect.owner: effect for effect in run.end_state.effects}
+    for later in unblocked_end.effects:
+        if later.owner in blocking_workloads or (later.is_short and not is_room_irrelevant):
+            continue
+        earlier = worst_by_owner.get(later.owner, later)
+        worst_by_owner[later.owner] = min(
+            earlier, later, key=lambda effect: (effect.after.min, effect.lowest.min)
+        )
+    lost_data = tuple(dict.fromkeys((*run.end_state.lost_data, *unblocked_end.lost_data)))
+    return replace(run.end_state, effects=worst_first(worst_by_owner.values()), lost_data=lost_data)
 
 
 def outcome_of(
     simulated: SimulatedMaintenance, end_state: DrainEndState, owner: Owner, before: InitialState
 ) -> Outcome:
-    """Return the outcome of a drain as that of one workload."""
+    """Return how the workload `owner` fares in a drain, with the drain's end state attached.
+
+    `before` is the state of the cluster that the outcome is compared with.
+    """
     reader = simulated.result.reader_since(before)
     outcome = EndState(simulated.world, owner, before, reader).outcome()
     return replace(outcome, drain=end_state, effects=end_state.effects)
@@ -55,12 +72,18 @@ def outcome_of(
 def long_grace_period(
     simulated: SimulatedMaintenance, run: DrainRun, least_seconds: int = _LONG_GRACE_SECONDS
 ) -> Iterator[Row]:
-    """Yield a row if the duration is mostly a grace period, which a pod may not use up."""
+    """Yield a note if the drain waits for a pod with a grace period of at least `least_seconds`.
+
+    The simulation assumes that a pod needs its whole grace period, while a real pod may stop much
+    sooner. So the simulated duration says little then.
+    """
     plan = simulated.maintenance
     world = simulated.world
-    if plan.timing.stop_seconds is None and not plan.options.grace_period_seconds:
-        pods = (event.pod for event in world.events if event.code == "deleted")
-        live = max(pods, key=lambda each: grace_period(each.pod), default=None)
-        if live and least_seconds <= grace_period(live.pod) <= run.seconds:
-            grace = f"has a grace period of {format_duration(grace_period(live.pod))}"
-            yield Row(Label.NOTE, f"may take long: {name_pods([live], world)} {grace}")
+    if plan.timing.stop_seconds is not None or plan.options.grace_period_seconds:
+        return  # the user has given --stop-seconds or --grace-period
+    deleted = (event.pod for event in world.events if event.code == "deleted")
+    slowest = max(deleted, key=lambda live: grace_period(live.pod), default=None)
+    if slowest and least_seconds <= grace_period(slowest.pod) <= run.seconds:
+        duration = format_duration(grace_period(slowest.pod))
+        name = name_pods([slowest], world)
+        yield Row(Label.NOTE, f"may take long: {name} has a grace period of {duration}")

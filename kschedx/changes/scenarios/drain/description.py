@@ -1,9 +1,14 @@
-"""The report of a simulated drain or node upgrade, with its outcome, blocked pods and workloads."""
+"""Builds the report of one simulated drain or node upgrade from the simulation's final state.
 
-from collections import Counter
-from collections.abc import Iterator
+The report is a `DrainRun`, which is also published as JSON. It has the outcome, the pods that stay
+on their nodes and why, what becomes of each workload, the budgets that delayed evictions, and a
+timeline. Most of it is read from `world.events`, the log of what happened to pods.
+"""
+
+from collections import Counter, deque
+from collections.abc import Iterable, Iterator
 from itertools import groupby
-from typing import Final
+from typing import Final, NamedTuple
 
 from kschedx.base.record import replace
 from kschedx.base.words import format_count, inflect, join_names
@@ -25,6 +30,7 @@ from kschedx.model.cluster.budgets import format_budget_limit, never_allows
 from kschedx.model.cluster.clock import Seconds
 from kschedx.model.cluster.operators import operator_of
 from kschedx.model.cluster.ownership import KRUISE_DAEMON_SET, Owner, is_one_per_node
+from kschedx.model.cluster.references import ObjectName
 from kschedx.replay.engine.causes.simulation import Unknown
 from kschedx.replay.engine.decision import format_rejection
 from kschedx.replay.simulate.controllers.disruption import covered_pods, uncountable_pods
@@ -35,12 +41,13 @@ from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.outcome import DrainEndState, Outcome
 from kschedx.replay.simulate.scheduling import why_pending
 
-_REFUSED: Final = {
+_OBJECTIONS: Final = {
     BlockReason.NO_CONTROLLER: "no controller would recreate it",
     BlockReason.LOCAL_DATA: "emptyDir volumes, whose data would be lost",
     BlockReason.DAEMON_SET: "managed by a DaemonSet",
 }
-_CODES: Final = {
+"""What kubectl drain objects to in a pod, by the reason for which it refuses the node."""
+_TIMELINE_CODES: Final = {
     "deleted": "evicted",
     "eviction-refused": "refused",
     "preempts": "preempts",
@@ -60,130 +67,176 @@ Events with other codes are not shown.
 """
 
 
+class _MergeKey(NamedTuple):
+    """What consecutive events must have in common to share one entry of the timeline."""
+
+    at: Seconds
+    code: str
+    detail: str
+    """The cause of the event, such as the budgets that refuse an eviction."""
+
+
 def describe(simulated: SimulatedMaintenance) -> DrainRun:
     """Return the report of one simulated run of a drain or node upgrade."""
-    return _Description(simulated).run()
+    return _DrainRunBuilder(simulated).build()
 
 
-class _Description:
+class _DrainRunBuilder:
+    """Builds the `DrainRun` of one simulation."""
+
     def __init__(self, simulated: SimulatedMaintenance) -> None:
         self.simulated = simulated
         self.world = simulated.world
         self.nodes = set(simulated.maintenance.nodes)
         self.not_simulated: dict[Owner, str] = {}
+        """Why a workload's new pods are not simulated. `_workload_of` fills this in."""
         self._left_pending = simulated.left_pending
-        self.stopped = {e.pod.uid: e.at for e in self.world.events if e.code == "stopped"}
+        self.stop_time_by_uid = {
+            event.pod.uid: event.at for event in self.world.events if event.code == "stopped"
+        }
 
-    def run(self) -> DrainRun:
+    def build(self) -> DrainRun:
         simulated = self.simulated
+        world = self.world
         nodes = tuple(
             DrainedNodeRun(
-                each.node, each.drained, each.began, each.ended - each.began, each.evicted
+                node.node, node.drained, node.began, node.ended - node.began, node.evicted
             )
-            for each in simulated.drained
+            for node in simulated.drained
         )
-        blocked = simulated.all_blocked
         outcome = self._outcome()
-        world = self.world
-        nobody = Owner("Node", "", "")
+        end_state = self._end_state(completes=outcome is DrainOutcome.COMPLETES)
+        # `EndState` describes a simulation for one workload. With an owner that does not exist, it
+        # has only the harm to all others.
+        no_workload = Owner("Node", "", "")
+        preemption = EndState(world, no_workload, world.initial, simulated.result.reader).outcome()
+
+        all_blocked = simulated.all_blocked
+        blocked_pods = tuple(map(self._describe_blocked_pod, all_blocked))
+        budget_lines = (line for blocked in all_blocked for line in self._budget_obstacles(blocked))
         return DrainRun(
             outcome=outcome,
-            end_state=self._end_state(completes=outcome is DrainOutcome.COMPLETES),
-            preemption=EndState(world, nobody, world.initial, simulated.result.reader).outcome(),
+            end_state=end_state,
+            preemption=preemption,
             stopped_at=simulated.stopped_at,
             nodes=nodes,
-            blocked=tuple(
-                BlockedPod(
-                    each.pod.key, each.pod.node, each.why.value, each.budgets, self._why(each)
-                )
-                for each in blocked
-            ),
-            held_by=tuple(
-                dict.fromkeys(line for each in blocked for line in self._budget_obstacles(each))
-            ),
-            budgets=tuple(self._budgets()),
-            came_back=tuple(self._came_back()),
+            blocked=blocked_pods,
+            held_by=tuple(dict.fromkeys(budget_lines)),
+            budgets=tuple(self._budget_uses()),
+            came_back=tuple(self._pods_that_came_back()),
             preempted=victims_of(simulated.own_events),
             timeline=tuple(self._timeline()),
-            not_checked=self._unsimulated_waits()
-            or tuple(doubt.message for doubt in simulated.doubts)
-            or tuple(f"{key}: {why}" for key, why in sorted(not_checked_in(self.world).items())),
+            not_checked=self._why_not_checked(),
         )
 
+    def _why_not_checked(self) -> tuple[str, ...]:
+        """Return the most relevant reasons why the outcome is unknown; empty if there are none."""
+        if waits := self._unsimulated_waits():
+            return waits
+        if self.simulated.doubts:
+            return tuple(doubt.message for doubt in self.simulated.doubts)
+        return tuple(f"{key}: {why}" for key, why in sorted(not_checked_in(self.world).items()))
+
     def _end_state(self, *, completes: bool) -> DrainEndState:
-        """Return how the drain ends. The data of pods that it has created does not count."""
+        """Return the state in which the drain leaves the workloads and their data."""
         simulated = self.simulated
         plan = self.simulated.maintenance
         initial = self.world.initial
+        outcomes = tuple(self._workload_outcomes())
+        # Only pods that ran before the drain count as having emptyDir data to lose.
         deleted = (event.pod for event in simulated.own_events if event.code == "deleted")
-        old = (live for live in deleted if live.node and initial.has(live) and not live.terminal)
-        outcomes = tuple(self._outcomes())
-        pods = self.world.store.pods
-        waiting = ((each.workload, pods[key]) for each in outcomes for key in each.pending)
-        return DrainEndState(
-            completes,
-            max((step.at for step in simulated.steps), default=0),
-            () if plan.replacement else plan.nodes,
-            outcomes,
-            simulated.effects,
-            tuple(live.key for live in old if simulated.operators.has_local_data(live)),
-            lost_claims(simulated),
-            tuple((name, key) for name, live in waiting for key in tied_node(live, simulated)[1]),
+        old_pods = (
+            live for live in deleted if live.node and initial.has(live) and not live.terminal
         )
+        return DrainEndState(
+            completes=completes,
+            seconds=max((step.at for step in simulated.steps), default=0),
+            cordoned=() if plan.replacement else plan.nodes,
+            workloads=outcomes,
+            effects=simulated.effects,
+            lost_data=tuple(
+                live.key for live in old_pods if simulated.operators.has_local_data(live)
+            ),
+            lost_claims=lost_claims(simulated),
+            tied_claims=tuple(self._tied_claims(outcomes)),
+        )
+
+    def _tied_claims(self, outcomes: Iterable[Outcome]) -> Iterator[tuple[ObjectName, str]]:
+        """Yield each workload with a claim that ties one of its Pending pods to a drained node."""
+        for outcome in outcomes:
+            for key in outcome.pending:
+                _, claims = tied_node(self.world.store.pods[key], self.simulated)
+                yield from ((outcome.workload, claim) for claim in claims)
 
     def _outcome(self) -> DrainOutcome:
         if not self.world.settled:
             return DrainOutcome.NOT_CHECKED
         if self.simulated.stopped_at:
-            is_open = self._unsimulated_waits() or self.simulated.may_have_no_blocker
-            return DrainOutcome.NOT_CHECKED if is_open else DrainOutcome.STUCK
+            may_not_be_stuck = self._unsimulated_waits() or self.simulated.may_have_no_blocker
+            return DrainOutcome.NOT_CHECKED if may_not_be_stuck else DrainOutcome.STUCK
         if self.world.not_checked or self.simulated.doubts:
             return DrainOutcome.NOT_CHECKED
-        forced = any(not each.drained for each in self.simulated.drained)
-        return DrainOutcome.BY_FORCE if forced else DrainOutcome.COMPLETES
+        # The upgrade has not stopped, so it has removed any undrained node by force.
+        is_forced = any(not node.drained for node in self.simulated.drained)
+        return DrainOutcome.BY_FORCE if is_forced else DrainOutcome.COMPLETES
 
     def _unsimulated_waits(self) -> tuple[str, ...]:
         """Return notes if the drain may be stuck only because some pods are not simulated.
 
         This happens when a disruption budget waits for replacement pods that the simulation cannot
-        create or check.
+        create or check. The result is empty if anything else blocks the node too.
         """
-        missing: dict[str, str] = {}
-        index = self.world.initial.budgets
-        for event in self.world.events:
+        world = self.world
+        budget_index = world.initial.budgets
+        doubt_by_budget: dict[str, str] = {}
+        for event in world.events:
             owner = event.workload
-            if event.code == "deleted" and owner is not None and not self.world.simulates(owner):
-                missing.update(dict.fromkeys(index.of(event.pod.pod), why_not_simulated(owner)))
-        for key, why in not_checked_in(self.world).items():
-            if key in self.world.store.pods:
-                pod = self.world.store.pods[key].pod
-                missing.update(dict.fromkeys(index.of(pod), f"{key} is not checked: {why}"))
-        stopped = [b for b in self.simulated.all_blocked if b.pod.node == self.simulated.stopped_at]
-        if any(blocked.why is not BlockReason.BUDGET for blocked in stopped):
+            if event.code == "deleted" and owner is not None and not world.simulates(owner):
+                keys = budget_index.of(event.pod.pod)
+                doubt_by_budget.update(dict.fromkeys(keys, why_not_simulated(owner)))
+        for pod_key, why in not_checked_in(world).items():
+            if pod_key in world.store.pods:
+                keys = budget_index.of(world.store.pods[pod_key].pod)
+                doubt_by_budget.update(dict.fromkeys(keys, f"{pod_key} is not checked: {why}"))
+
+        on_stuck_node = [
+            blocked
+            for blocked in self.simulated.all_blocked
+            if blocked.pod.node == self.simulated.stopped_at
+        ]
+        if any(blocked.why is not BlockReason.BUDGET for blocked in on_stuck_node):
             return ()
-        budgets = dict.fromkeys(blocked.budgets[0] for blocked in stopped)
-        if not budgets.keys() <= missing.keys():
+        blocking_budgets = dict.fromkeys(blocked.budgets[0] for blocked in on_stuck_node)
+        if not blocking_budgets.keys() <= doubt_by_budget.keys():
             return ()
         return tuple(
-            f"PodDisruptionBudget {key} waits for new pods, but {missing[key]}" for key in budgets
+            f"PodDisruptionBudget {key} waits for new pods, but {doubt_by_budget[key]}"
+            for key in blocking_budgets
         )
 
     # Why a pod stays
 
-    def _why(self, blocked: UnevictedPod) -> str:
+    def _describe_blocked_pod(self, blocked: UnevictedPod) -> BlockedPod:
+        live = blocked.pod
+        message = self._why_blocked(blocked)
+        return BlockedPod(live.key, live.node, blocked.why.value, blocked.budgets, message)
+
+    def _why_blocked(self, blocked: UnevictedPod) -> str:
         match blocked.why:
             case BlockReason.NO_CONTROLLER | BlockReason.LOCAL_DATA | BlockReason.DAEMON_SET:
                 option = NEEDED_OPTION[blocked.why]
-                what = _REFUSED[blocked.why]
+                objection = _OBJECTIONS[blocked.why]
                 has_data = self.simulated.operators.has_local_data(blocked.pod)
                 if blocked.why is BlockReason.LOCAL_DATA and not has_data:
-                    what = "emptyDir volumes, which are only scratch space"
+                    objection = "emptyDir volumes, which are only scratch space"
                 if blocked.why is BlockReason.NO_CONTROLLER and operator_of(blocked.pod.pod):
-                    what = f"{operator_of(blocked.pod.pod)} owns it, but not as its controller"
-                return f"{what}; kubectl drain refuses to delete such pods without {option}"
+                    objection = f"{operator_of(blocked.pod.pod)} owns it, but not as its controller"
+                return f"{objection}; kubectl drain refuses to delete such pods without {option}"
             case BlockReason.SEVERAL_BUDGETS:
-                budgets = f"PodDisruptionBudgets {join_names(blocked.budgets)}"
-                return f"{budgets} all cover it, which eviction does not support"
+                return (
+                    f"PodDisruptionBudgets {join_names(blocked.budgets)} all cover it, "
+                    "which eviction does not support"
+                )
             case BlockReason.COMES_BACK:
                 return "it tolerates the cordon, and replaces an evicted pod on the same node"
             case BlockReason.TERMINATING:
@@ -193,8 +246,8 @@ class _Description:
                 status = self.world.snapshot.all(PodDisruptionBudget)[key].status
                 if blocked.why is BlockReason.NOT_COUNTED or not status.expected_pods:
                     return f"PodDisruptionBudget {key} cannot be counted, and allows no eviction"
-                needs = f"needs {format_count(status.desired_healthy, 'Ready pod')}"
-                return f"PodDisruptionBudget {key} {needs} and has {status.current_healthy}"
+                needed = format_count(status.desired_healthy, "Ready pod")
+                return f"PodDisruptionBudget {key} needs {needed} and has {status.current_healthy}"
 
     def _why_terminating(self, live: LivePod) -> str:
         live = self.world.store.pods.get(live.key) or live
@@ -219,7 +272,7 @@ class _Description:
         if obstacle := self.simulated.operators.obstacle(key, blocked.pod):
             yield f"{key} {obstacle.cause}"
         if obstacle or unscaled or not expected or budget.status.sync_failed:
-            return
+            return  # the number of Ready pods is not why this budget refuses
         if never_allows(budget.spec, expected):
             pods = format_count(expected, "pod")
             yield f"{key} has {format_budget_limit(budget.spec)}, and there should be only {pods}"
@@ -236,67 +289,82 @@ class _Description:
 
     # What becomes of the workloads
 
-    def _workload(self, live: LivePod) -> Owner | None:
+    def _workload_of(self, live: LivePod) -> Owner | None:
         """Return the pod's workload, or the pod itself if it has none.
 
-        The result is None for DaemonSet pods and static pods.
+        The result is None for DaemonSet pods and static pods. If the pod's replacement is not
+        simulated, this also records the reason in `not_simulated`.
         """
         owner = self.world.store.workload_of(live)
+        # kubectl drain skips only the built-in DaemonSet, and evicts the pods of OpenKruise's.
         if is_one_per_node(live.pod) and owner is not None and owner.kind != KRUISE_DAEMON_SET:
             return None
         if owner is not None and not self.world.simulates(owner):
             self.not_simulated[owner] = why_not_simulated(owner)
-        if owner is None and (operator := operator_of(live.pod)):  # as OLM owns its catalogs' pods
+        # An operator may own a pod without being its controller, as OLM does its catalogs' pods.
+        if owner is None and (operator := operator_of(live.pod)):
             self.not_simulated[Owner.of(live.pod)] = Unknown.MAY_RECREATE.of(operator, live.key)
         return owner or Owner.of(live.pod)
 
-    def _outcomes(self) -> list[Outcome]:
+    def _workload_outcomes(self) -> list[Outcome]:
         """Return the outcome of each workload that the drain affects, the worst first."""
-        events: dict[Owner | None, list[SimulationEvent]] = {}
+        events_by_workload: dict[Owner | None, list[SimulationEvent]] = {}
         for event in self.simulated.own_events:
-            events.setdefault(self._workload(event.pod), []).append(event)
-        outcomes = (
-            self._outcome_of(workload, own)
-            for workload, own in events.items()
-            if workload and any(e.code in ("deleted", "eviction-refused", "gone") for e in own)
-        )
-        return sorted(
-            outcomes,
-            key=lambda o: (o.ready_after - o.ready_before, o.lowest_ready > 0, str(o.workload)),
-        )
+            events_by_workload.setdefault(self._workload_of(event.pod), []).append(event)
+        outcomes: list[Outcome] = []
+        for workload, events in events_by_workload.items():
+            is_affected = any(
+                event.code in ("deleted", "eviction-refused", "gone") for event in events
+            )
+            if workload and is_affected:
+                outcomes.append(self._outcome_of(workload, events))
+
+        def worst_first(outcome: Outcome) -> tuple[int, bool, str]:
+            ready_change = outcome.ready_after - outcome.ready_before
+            stays_up = outcome.lowest_ready > 0
+            return ready_change, stays_up, str(outcome.workload)
+
+        return sorted(outcomes, key=worst_first)
 
     def _outcome_of(self, workload: Owner, events: list[SimulationEvent]) -> Outcome:
         world = self.world
         reader = self.simulated.result.reader
         outcome = EndState(world, workload, world.initial, reader, events).outcome()
-        pending = [live.key for live in self._left_pending if self._workload(live) == workload]
-        doubt = next(filter(None, map(not_checked_in(world).get, reversed(pending))), "")
+        pending = [live.key for live in self._left_pending if self._workload_of(live) == workload]
+        # If the fate of one Pending pod is unknown, the workload is not checked, and lists none.
+        reasons = map(not_checked_in(world).get, reversed(pending))
+        doubt = next(filter(None, reasons), "")
         not_checked = doubt or self.not_simulated.get(workload, "")
         return replace(outcome, pending=() if doubt else tuple(pending), not_checked=not_checked)
 
-    def _came_back(self) -> Iterator[str]:
+    def _pods_that_came_back(self) -> Iterator[str]:
         """Yield the new pods that were scheduled onto a drained node despite its cordon."""
         nodes = self.world.cluster.nodes
         for live in self.world.store.pods.on_nodes(self.nodes):
-            new = self.simulated.is_new(live) and not is_one_per_node(live.pod)
+            is_new = self.simulated.is_new(live) and not is_one_per_node(live.pod)
             # A pod that names its node keeps that name when an upgrade has removed the node.
-            if new and (live.node not in nodes or nodes[live.node].node.spec.unschedulable):
+            if is_new and (live.node not in nodes or nodes[live.node].node.spec.unschedulable):
                 yield live.key
 
     # Budgets
 
-    def _budgets(self) -> Iterator[BudgetUse]:
+    def _budget_uses(self) -> Iterator[BudgetUse]:
         """Yield the disruption budgets that delayed or prevented evictions.
 
         The budget that affected the most pods comes first.
         """
         events = (event for event in self.world.events if event.code == "eviction-refused")
-        by_pod = {event.pod.uid or event.pod.key: event.facts["budgets"] for event in events}
-        refused = Counter[str](key for budgets in by_pod.values() for key in budgets)
+        budgets_by_pod = {
+            event.pod.uid or event.pod.key: event.facts["budgets"] for event in events
+        }
+        refused_pod_counts = Counter[str](
+            key for budgets in budgets_by_pod.values() for key in budgets
+        )
+        # The refusal of a pod with several budgets has no such event.
         for blocked in self.simulated.all_blocked:
             if blocked.why is BlockReason.SEVERAL_BUDGETS:
-                refused.update(blocked.budgets)
-        for key, count in sorted(refused.items(), key=lambda item: (-item[1], item[0])):
+                refused_pod_counts.update(blocked.budgets)
+        for key, count in sorted(refused_pod_counts.items(), key=lambda item: (-item[1], item[0])):
             budget = self.world.snapshot.get(PodDisruptionBudget, key)
             if budget is None:  # a script has deleted it since
                 continue
@@ -319,25 +387,31 @@ class _Description:
 
         Similar events that happen at the same moment are merged into one.
         """
-        steps = list(self.simulated.steps)
+        node_steps = deque(self.simulated.steps)
         events = self.world.events
-        seen: set[tuple[str, str]] = set()
-        keys = list(self._merge_keys())
-        for moment, group in groupby(range(len(events)), key=keys.__getitem__):
-            numbers = list(group)
-            while steps and steps[0].events <= numbers[0]:
-                yield self._step(steps.pop(0))
-            if moment is None:
+        reported_pending: set[tuple[str, str]] = set()
+        merge_keys = list(self._merge_keys())
+        for merge_key, group in groupby(range(len(events)), key=merge_keys.__getitem__):
+            positions = list(group)
+            # A step's `events` is the number of pod events that happened before the step.
+            while node_steps and node_steps[0].events <= positions[0]:
+                yield self._node_entry(node_steps.popleft())
+            if merge_key is None:
                 continue
-            chosen = [events[number] for number in numbers]
-            if moment[1] == "unschedulable":  # once for each pod, although the scheduler retries it
-                chosen = [event for event in chosen if (event.pod.key, event.pod.uid) not in seen]
-                seen.update((event.pod.key, event.pod.uid) for event in chosen)
-            if chosen:
-                yield self._event(moment[1], chosen)
-        yield from map(self._step, steps)
+            merged = [events[position] for position in positions]
+            if merge_key.code == "unschedulable":
+                # Show each pod once, although the scheduler retries it.
+                merged = [
+                    event
+                    for event in merged
+                    if (event.pod.key, event.pod.uid) not in reported_pending
+                ]
+                reported_pending.update((event.pod.key, event.pod.uid) for event in merged)
+            if merged:
+                yield self._pod_entry(merge_key.code, merged)
+        yield from map(self._node_entry, node_steps)
 
-    def _merge_keys(self) -> Iterator[tuple[object, str, str] | None]:
+    def _merge_keys(self) -> Iterator[_MergeKey | None]:
         """Yield one key per event, which the timeline uses to group similar events.
 
         The key is None if the timeline hides the event. For example, it hides the deletion of a
@@ -347,36 +421,38 @@ class _Description:
         for event in self.world.events:
             if event.code == "preempts":
                 victims = {(event.at, key) for key in event.facts["victims"]}
-            announced = event.code == "deleted" and (event.at, event.pod.key) in victims
-            yield (
-                None
-                if announced or self.simulated.anyway.has(event.pod)
-                else self._merge_key(event)
-            )
+            is_victim = event.code == "deleted" and (event.at, event.pod.key) in victims
+            # `anyway` has the pods of preemptions that happen even without the drain.
+            if is_victim or self.simulated.anyway.has(event.pod):
+                yield None
+            else:
+                yield self._merge_key(event)
 
-    def _merge_key(self, event: SimulationEvent) -> tuple[object, str, str] | None:
+    def _merge_key(self, event: SimulationEvent) -> _MergeKey | None:
         """Return the key by which the timeline merges events; None if the event is not shown."""
-        if event.code not in _CODES or is_one_per_node(event.pod.pod):
+        if event.code not in _TIMELINE_CODES or is_one_per_node(event.pod.pod):
             return None
-        about = str(event.facts.get("why") or event.facts.get("budgets") or "")
+        detail = str(event.facts.get("why") or event.facts.get("budgets") or "")
         if event.code in ("not-created", "quota"):
-            about = f"{event.workload} {event.facts['sentence']}"
+            detail = f"{event.workload} {event.facts['sentence']}"
         if event.code == "operator":
-            about = event.facts["sentence"]
+            detail = event.facts["sentence"]
         if event.code == "unschedulable":
-            about = str(event.facts["causes"])
-        return event.at, event.code, about
+            detail = str(event.facts["causes"])
+        return _MergeKey(event.at, event.code, detail)
 
     @staticmethod
-    def _step(step: NodeStep) -> DrainEvent:
-        words = {
+    def _node_entry(step: NodeStep) -> DrainEvent:
+        """Return the entry of the timeline for an action on a node, such as a cordon."""
+        predicate = {
             "not-drained": "is not empty, and kubectl drain gives up",
             "refused": "keeps its pods: kubectl drain refuses to begin",
             "waits": "is not empty, and nothing changes any more: kubectl drain waits forever",
         }.get(step.action, step.action)
-        return DrainEvent(step.at, step.action, (), (step.node,), f"{step.node} {words}")
+        return DrainEvent(step.at, step.action, (), (step.node,), f"{step.node} {predicate}")
 
-    def _event(self, code: str, events: list[SimulationEvent]) -> DrainEvent:
+    def _pod_entry(self, code: str, events: list[SimulationEvent]) -> DrainEvent:
+        """Return the one entry of the timeline for merged events, which all have this code."""
         first = events[0]
         pods = tuple(event.pod.key for event in events)
         nodes = tuple(dict.fromkeys(event.node for event in events if event.node))
@@ -393,8 +469,8 @@ class _Description:
                 detail = f"{join_names(first.facts['budgets'])} allows no eviction"
             case "preempts":
                 message = f"{names} evicts {join_names(first.facts['victims'])} on {first.node}"
-                broken = first.facts["budgets"]
-                detail = f"against {join_names(broken)}" if broken else ""
+                violated_budgets = first.facts["budgets"]
+                detail = f"against {join_names(violated_budgets)}" if violated_budgets else ""
             case "unschedulable":
                 message = f"{names} Pending"
                 detail = format_rejection(first.facts["causes"], first.facts["nodes"])
@@ -404,13 +480,25 @@ class _Description:
                 message = first.facts["sentence"]
             case "not-created" | "quota":
                 message = f"a new pod of {first.workload} is not created"
-                return DrainEvent(first.at, _CODES[code], (), (), message, first.facts["sentence"])
+                return DrainEvent(
+                    first.at, _TIMELINE_CODES[code], (), (), message, first.facts["sentence"]
+                )
             case "not-ready":
                 message = f"{names} on {join_names(nodes)}, not Ready"
             case _:
                 message = f"{names} cannot start on {first.node}"
                 detail = str(first.facts.get("sentence", ""))
-        places = tuple(event.node for event in events)
-        until = tuple(self.stopped.get(event.pod.uid) for event in events)
-        until = until if code == "deleted" else ()
-        return DrainEvent(first.at, _CODES[code], pods, nodes, message, detail, places, until)
+        node_of_each_pod = tuple(event.node for event in events)
+        stop_times: tuple[Seconds | None, ...] = ()
+        if code == "deleted":
+            stop_times = tuple(self.stop_time_by_uid.get(event.pod.uid) for event in events)
+        return DrainEvent(
+            first.at,
+            _TIMELINE_CODES[code],
+            pods,
+            nodes,
+            message,
+            detail,
+            node_of_each_pod,
+            stop_times,
+        )

@@ -1,4 +1,8 @@
-"""Why pods are missing at the end of a drain: they stay Pending, are refused, or do not start."""
+"""Words why the replacement of an evicted pod is missing at the end of a simulated drain.
+
+The new pod either stays Pending, or the API server refuses to create it, for example because of a
+quota. The results are rows: labelled lines that the answer shows below its verdict.
+"""
 
 from collections.abc import Iterator, Mapping
 
@@ -13,19 +17,28 @@ from kschedx.replay.simulate.live_pod import LivePod
 
 
 def pending_rows(simulated: SimulatedMaintenance, live: LivePod) -> Iterator[Row]:
-    """Yield the reason why a pod is Pending as a row, for a verdict about something else."""
+    """Yield a row on why a pod is Pending, followed by the facts behind it for --details.
+
+    This is for an answer whose verdict is about something else, and so does not give that reason.
+    """
     summary = why_no_place(simulated.world, live)
     yield Row(Label.WHY, f"{summary.symptom}: {summary.cause}", is_replayed=True)
     yield from (row.as_detail() for row in summary.rows)
 
 
 def refused_rows(refusals: Mapping[Owner, CreationRefusal]) -> Iterator[Row]:
-    """Yield a row for each rule that refuses new pods, and both sides if there is only one."""
-    alike: dict[tuple[str, str], list[Owner]] = {}
+    """Yield a row for each rule that refuses new pods, with the workloads that it affects.
+
+    If only one workload is refused, add the rows on what its pod needs and what the rule allows.
+    """
+    owners_by_rule: dict[tuple[str, str], list[Owner]] = {}
     for owner, refusal in refusals.items():
-        alike.setdefault((refusal.code, refusal.about or refusal.name), []).append(owner)
-    for owners in alike.values():
-        who = f"{join_few_names(list(map(str, owners)))} {inflect(len(owners), 'gets', 'get')}"
-        yield Row(Label.WHY, f"{who} no new pod: {refusal_reason(refusals[owners[0]])}")
+        rule = (refusal.code, refusal.about or refusal.name)
+        owners_by_rule.setdefault(rule, []).append(owner)
+    for owners in owners_by_rule.values():
+        names = join_few_names(list(map(str, owners)))
+        verb = inflect(len(owners), "gets", "get")
+        yield Row(Label.WHY, f"{names} {verb} no new pod: {refusal_reason(refusals[owners[0]])}")
     if len(refusals) == 1:
-        yield from refusal_rows(next(iter(refusals.values())))
+        (only_refusal,) = refusals.values()
+        yield from refusal_rows(only_refusal)

@@ -1,4 +1,8 @@
-"""Simulation of kubectl drain, which skips or refuses some pods and evicts the others.
+"""Simulates `kubectl drain`, which skips or refuses some pods and evicts the others.
+
+The model runs inside a simulated cluster (`World`), whose clock jumps from one planned event to the
+next. So it cannot block and wait as kubectl does. Instead, the caller lets the cluster run, calls
+`Kubectl.advance` in between, and calls `give_up` once nothing can change any more.
 
 Upstream: kubectl pkg/cmd/drain/drain.go RunDrain, pkg/drain/filters.go, pkg/drain/drain.go
 evictPods, waitForDelete (v0.35.4).
@@ -29,6 +33,7 @@ from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.world import World
 
 RETRY_SECONDS: Final = 5
+"""The time after which kubectl repeats an eviction that a disruption budget has refused."""
 _POLL_SECONDS: Final = 1
 """Interval at which kubectl checks whether an evicted pod is gone."""
 
@@ -52,6 +57,7 @@ class DrainOptions(Record):
 
     @property
     def flags(self) -> tuple[str, ...]:
+        """The options as they are written on the command line, without those at their defaults."""
         flags = {
             "--ignore-daemonsets": self.ignore_daemonsets,
             "--delete-emptydir-data": self.delete_emptydir_data,
@@ -82,9 +88,12 @@ class BlockReason(enum.Enum):
     DAEMON_SET = "daemonset"
     BUDGET = "budget"
     NOT_COUNTED = "not-counted"
+    """The status of the pod's disruption budget is not up to date."""
     SEVERAL_BUDGETS = "several-budgets"
     TERMINATING = "terminating"
+    """The pod is deleted, but is not gone."""
     COMES_BACK = "comes-back"
+    """A new pod has landed on the cordoned node, which fails a drain with `until_empty`."""
 
 
 NEEDED_OPTION: Final = {
@@ -93,7 +102,8 @@ NEEDED_OPTION: Final = {
     BlockReason.DAEMON_SET: "--ignore-daemonsets",
 }
 """The option that kubectl drain needs, by the reason for which it refuses the node without it."""
-_TAKE_TIME: Final = (BlockReason.BUDGET, BlockReason.TERMINATING)
+_TEMPORARY_REASONS: Final = (BlockReason.BUDGET, BlockReason.TERMINATING)
+"""The reasons that may go away if kubectl waits longer."""
 
 
 class UnevictedPod(Record):
@@ -102,6 +112,7 @@ class UnevictedPod(Record):
     pod: LivePod
     why: BlockReason
     budgets: tuple[str, ...] = ()
+    """The disruption budgets that have refused the eviction, as "namespace/name"."""
 
 
 class DrainedNode(Record):
@@ -153,6 +164,7 @@ def _deletion_time(world: World, live: LivePod) -> Seconds | None:
     stated = initial.calendar.seconds(live.pod.metadata.deletion_timestamp)
     if stated is None or (initial.has(live) and initial.store.pods[live.key].terminating):
         return stated
+    # For a pod that the simulation has deleted, the field has only the time of the deletion.
     if not live.terminal:
         return stated + grace_period(live.pod)
     # Once the containers have stopped, the kubelet deletes the pod again without a grace period.
@@ -178,6 +190,7 @@ def _has_daemon_set(world: World, live: LivePod) -> bool:
 
     If the DaemonSet is gone, kubectl drain --force evicts the pod like any other.
     """
+    # An incomplete snapshot may simply lack the DaemonSet.
     exists = live.owner in world.store.workloads or not world.snapshot.complete
     return _is_daemon(live) and not live.terminal and exists
 
@@ -187,8 +200,8 @@ def kubectl_refusal(world: World, live: LivePod, options: DrainOptions) -> Block
     if live.terminal or is_skipped(world, live, options):
         return None
     if _is_daemon(live):
-        orphan = not _has_daemon_set(world, live)
-        return None if orphan and options.force else BlockReason.DAEMON_SET
+        is_orphan = not _has_daemon_set(world, live)
+        return None if is_orphan and options.force else BlockReason.DAEMON_SET
     has_data = any(volume.empty_dir is not None for volume in live.pod.spec.volumes)
     if has_data and not options.delete_emptydir_data:
         return BlockReason.LOCAL_DATA
@@ -199,6 +212,8 @@ def kubectl_refusal(world: World, live: LivePod, options: DrainOptions) -> Block
 
 @dataclass
 class _PodEviction:
+    """The progress of one pod's eviction, from the first request until the pod is gone."""
+
     live: LivePod
     evicted_at: Seconds | None = None
     gone_at: Seconds | None = None
@@ -207,6 +222,7 @@ class _PodEviction:
     """The last response of the eviction API, if it was a refusal."""
     refused_at: Seconds = 0
     failed: BlockReason | None = None
+    """The reason why kubectl has given up on the pod; None while it has not."""
     skipped_at: Seconds | None = None
     """The time at which kubectl stops waiting for the pod, if it is not gone by then."""
 
@@ -215,12 +231,9 @@ class _PodEviction:
         """The reason why the pod is still there."""
         if self.evicted_at is not None:
             return BlockReason.TERMINATING
-        answer = self.refused and self.refused.answer
-        return (
-            BlockReason.NOT_COUNTED
-            if answer is EvictionResponse.NOT_COUNTED
-            else BlockReason.BUDGET
-        )
+        if self.refused and self.refused.answer is EvictionResponse.NOT_COUNTED:
+            return BlockReason.NOT_COUNTED
+        return BlockReason.BUDGET
 
 
 class _NodeDrain:
@@ -234,20 +247,25 @@ class _NodeDrain:
         self.began = world.now
         self._deadline = self.began + options.timeout_seconds if options.timeout_seconds else None
         pods = sorted(world.store.pods.on_nodes([node]), key=lambda live: live.key)
-        refused = [(live, kubectl_refusal(world, live, options)) for live in pods]
-        self.blocked = [UnevictedPod(live, why) for live, why in refused if why is not None]
-        leave = [live for live in pods if not is_skipped(world, live, options)]
-        self._leaving = {} if self.blocked else {live.key: _PodEviction(live) for live in leave}
-        self.for_ever = self._gave_up = False
-        self._abandoned = [
-            live
-            for live in (pods if options.skip_wait_seconds else ())
-            if options.pod_selector.matches(live.pod.labels) and _is_overdue(world, live, options)
-        ]
+        refusals = [(live, kubectl_refusal(world, live, options)) for live in pods]
+        self.blocked = [UnevictedPod(live, why) for live, why in refusals if why is not None]
+        to_evict = [live for live in pods if not is_skipped(world, live, options)]
+        # If kubectl refuses one pod, it evicts none of the node's pods.
+        self._leaving = {} if self.blocked else {live.key: _PodEviction(live) for live in to_evict}
+        self.for_ever = False
+        self._gave_up = False
+        self._abandoned: list[LivePod] = []
+        if options.skip_wait_seconds:
+            selected = (live for live in pods if options.pod_selector.matches(live.pod.labels))
+            self._abandoned = [live for live in selected if _is_overdue(world, live, options)]
         for leaving in list(self._leaving.values()):
             self._evict(leaving)
         if self._deadline is not None and self._leaving:
-            world.event_queue.add(self._deadline, CLIENT, lambda: None)
+            self._wake_at(self._deadline)
+
+    def _wake_at(self, time: Seconds) -> None:
+        """Plan an event that does nothing, so that the simulated clock stops at this time."""
+        self._world.event_queue.add(time, CLIENT, lambda: None)
 
     def _evict(self, leaving: _PodEviction) -> None:
         """Request the pod's eviction, and plan a retry if the refusal is temporary."""
@@ -259,7 +277,7 @@ class _NodeDrain:
             leaving.failed = leaving.reason
             return
         live = world.store.pods.get(leaving.live.key)
-        if live is None or live.uid != leaving.live.uid:
+        if live is None or live.uid != leaving.live.uid:  # another uid is a new pod of that name
             leaving.gone_at = now
             return
         leaving.live = live
@@ -277,16 +295,19 @@ class _NodeDrain:
                 leaving.evicted_at = now
                 leaving.refused = None
             case EvictionResponse.SEVERAL_BUDGETS:
-                leaving.refused, leaving.failed = eviction, BlockReason.SEVERAL_BUDGETS
+                leaving.refused = eviction
+                leaving.failed = BlockReason.SEVERAL_BUDGETS  # kubectl does not retry this error
             case EvictionResponse.CONFLICT:
                 world.event_queue.add(now + CONFLICT_SECONDS, CLIENT, retry)
-            case _:
+            case _:  # the pod's budget allows no eviction now
                 if leaving.refused is None:
                     world.record("eviction-refused", live, budgets=eviction.budgets)
                 leaving.refused = eviction
                 leaving.refused_at = now
-                late = NOT_COUNTED_SECONDS if eviction.answer is EvictionResponse.NOT_COUNTED else 0
-                world.event_queue.add(now + late + RETRY_SECONDS, CLIENT, retry)
+                # For a budget with a stale status, the client library first retries on its own.
+                is_stale = eviction.answer is EvictionResponse.NOT_COUNTED
+                delay = NOT_COUNTED_SECONDS if is_stale else 0
+                world.event_queue.add(now + delay + RETRY_SECONDS, CLIENT, retry)
 
     def _poll(self, leaving: _PodEviction) -> None:
         """Check whether an evicted pod is gone, and record when kubectl notices that.
@@ -300,17 +321,18 @@ class _NodeDrain:
         if live is None or live.uid != leaving.live.uid:
             polls = math.ceil((world.now - leaving.evicted_at) / _POLL_SECONDS)
             leaving.gone_at = leaving.evicted_at + polls * _POLL_SECONDS
-            world.event_queue.add(leaving.gone_at, CLIENT, lambda: None)
+            self._wake_at(leaving.gone_at)
         elif self._options.skip_wait_seconds and _is_overdue(world, live, self._options):
             leaving.gone_at = world.now
             self._abandoned.append(live)
         elif self._deadline is not None and world.now >= self._deadline:
             leaving.failed = BlockReason.TERMINATING
         elif self._options.skip_wait_seconds and (due := _deletion_time(world, live)) is not None:
-            at = due + self._options.skip_wait_seconds + 1
-            if at != leaving.skipped_at:
-                leaving.skipped_at = at
-                world.event_queue.add(at, CLIENT, lambda: None)
+            # Look again at the first moment at which the pod is overdue.
+            overdue_at = due + self._options.skip_wait_seconds + 1
+            if overdue_at != leaving.skipped_at:
+                leaving.skipped_at = overdue_at
+                self._wake_at(overdue_at)
 
     def _is_finished(self, leaving: _PodEviction) -> bool:
         gone = leaving.gone_at is not None and leaving.gone_at <= self._world.now
@@ -320,6 +342,7 @@ class _NodeDrain:
         """Whether the pod's eviction stays stuck unless something else changes in the cluster."""
         if leaving.evicted_at is not None:
             return leaving.gone_at is None and leaving.skipped_at is None
+        # If nothing has changed since the last refusal, every retry gets the same answer.
         return leaving.refused is not None and leaving.refused_at > self._world.last_change
 
     def advance(self) -> bool:
@@ -351,35 +374,38 @@ class _NodeDrain:
                 leaving.failed = leaving.reason
 
     def result(self) -> DrainedNode:
-        failed = [
-            UnevictedPod(
-                leaving.live, leaving.failed, leaving.refused.budgets if leaving.refused else ()
-            )
-            for leaving in self._leaving.values()
-            if leaving.failed is not None
-        ]
-        blocked = (*self.blocked, *failed) or self._returned()
+        """Return how the drain of the node has ended."""
+        failed: list[UnevictedPod] = []
+        for leaving in self._leaving.values():
+            if leaving.failed is not None:
+                budgets = leaving.refused.budgets if leaving.refused else ()
+                failed.append(UnevictedPod(leaving.live, leaving.failed, budgets))
+        blocked = (*self.blocked, *failed) or self._returned_pods()
         ended = self._world.now
-        if self.for_ever:  # from then on the answers were the same
+        if self.for_ever:  # an endless drain counts as ended when the cluster stopped changing
             ended = max(self.began, min(ended, self._world.last_change))
+        # After `give_up`, the drain was stuck for good, so more time would not have helped.
+        out_of_time = not self._gave_up and any(pod.why in _TEMPORARY_REASONS for pod in failed)
         return DrainedNode(
             self.node,
             self.began,
             ended,
-            len(self._leaving) - len(failed),
-            blocked,
-            self.for_ever,
-            out_of_time=not self._gave_up and any(each.why in _TAKE_TIME for each in failed),
+            evicted=len(self._leaving) - len(failed),
+            blocked=blocked,
+            for_ever=self.for_ever,
+            out_of_time=out_of_time,
             abandoned=tuple(self._abandoned),
         )
 
-    def _returned(self) -> tuple[UnevictedPod, ...]:
+    def _returned_pods(self) -> tuple[UnevictedPod, ...]:
         """Return the pods that have landed on the node meanwhile, if they make the drain fail."""
         world = self._world
         options = self._options
+        if not options.until_empty:
+            return ()
         return tuple(
             UnevictedPod(live, BlockReason.COMES_BACK)
-            for live in (world.store.pods.on_nodes([self.node]) if options.until_empty else ())
+            for live in world.store.pods.on_nodes([self.node])
             if live.active and not is_skipped(world, live, options)
         )
 
@@ -408,13 +434,16 @@ class Kubectl:
         """Move on to the next node if the current one is done, and return whether all are done."""
         while self._current is not None and self._current.advance():
             self.results.append(self._current.result())
+            # kubectl goes on to the next node after an error, but never gets past an endless wait.
             self._current = None if self._current.for_ever else self._start_next_node()
         return self._current is None
 
     @property
     def is_stuck(self) -> bool:
+        """Whether kubectl makes no more progress, unless something else changes in the cluster."""
         return self._current is None or self._current.is_stuck
 
     def give_up(self) -> None:
+        """End the drain of the current node as failed."""
         if self._current is not None:
             self._current.give_up()

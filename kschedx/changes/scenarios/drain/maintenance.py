@@ -1,8 +1,13 @@
-"""Maintenance: the simulation of a drain, or of an upgrade that also replaces the nodes."""
+"""Simulates a drain of nodes, or an upgrade that drains the nodes and then replaces them.
+
+"Maintenance" stands for either of the two. A `Maintenance` is the plan, with the nodes and the
+options of kubectl. Its method `simulate` runs kubectl, the controllers and the scheduler in one
+order of events, and returns a `SimulatedMaintenance`, which says which pods stay and what becomes
+of the workloads. `World` is the simulated cluster, and `world.initial` its state at the start.
+"""
 
 from __future__ import annotations
 
-import enum
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from typing import Final, Self, cast
 
@@ -15,13 +20,13 @@ from kschedx.changes.scenarios.drain.kubectl import (
     Kubectl,
     UnevictedPod,
 )
+from kschedx.changes.scenarios.drain.node_replacement import NodeReplacement, NodeReturn
 from kschedx.changes.scenarios.drain.operators.operators import Operators
 from kschedx.changes.scenarios.missing_input import SAVE_ALL_PODS
 from kschedx.changes.scenarios.summary import unread_budgets
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.node import Node
 from kschedx.model.api.policy import PodDisruptionBudget
-from kschedx.model.api.quantity import format_exact, scheduler_amount
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.budgets import never_allows
 from kschedx.model.cluster.clock import Seconds, Timing
@@ -57,47 +62,6 @@ MAX_NODES_OF_SMALL_DRAIN: Final = 10
 """A larger drain is simulated only in its worst order of events, and gets fewer searches."""
 
 
-class NodeReturn(enum.Enum):
-    """The kind of node that takes the place of a drained node."""
-
-    UNCORDONED = "uncordoned"
-    """The drained node itself is uncordoned, and keeps its name and disks."""
-    SAME_NAME = "same-name"
-    """A new, empty node with the name of the drained node."""
-    NEW_NAME = "new-name"
-    """A new, empty node with a new name."""
-
-
-class NodeReplacement(Record):
-    """The strategy with which an upgrade replaces nodes."""
-
-    surge: int = 0
-    """Number of new nodes that are added before the first old node is drained."""
-    at_once: int = 1
-    """Number of nodes that are drained at the same time."""
-    cordon_first: bool = False
-    """Whether all old nodes are cordoned before the first one is drained."""
-    comes_back: NodeReturn = NodeReturn.UNCORDONED
-    by_force: bool = False
-    """Whether a node is replaced even if its drain does not finish in time."""
-    allocatable: tuple[tuple[str, int], ...] = ()
-    """The amount by which an upgrade changes each allocatable resource of a node."""
-    by_zone: bool = False
-    """Whether every zone gets one new node before any zone gets a second."""
-    any_order: bool = False
-    """Whether the service chooses the order of the nodes at random."""
-    any_zone: bool = False
-    """Whether the surge nodes may come in any zone of the pool."""
-    models: tuple[Node, ...] = ()
-    """The nodes that the new nodes are copies of, in order. Further ones copy the old nodes."""
-
-    def upgrade_node(self, node: Node) -> Node:
-        for resource, delta in self.allocatable:
-            before = scheduler_amount(resource, node.status.allocatable.get(resource, "0"))
-            node = node.with_allocatable(resource, format_exact(resource, max(before + delta, 0)))
-        return node
-
-
 class Maintenance(Scenario):
     """The plan for a drain or node upgrade."""
 
@@ -110,9 +74,9 @@ class Maintenance(Scenario):
     """
     timing: Timing = field(default_factory=Timing)
     recovery: Recovery = Recovery.NONE
-    """What becomes of pods that are not Ready.
+    """Whether the pods that are not Ready at the start recover.
 
-    A revision that has long had no Ready pod gets none.
+    If a revision has long had no Ready pod, its new pods never become Ready.
     """
     after_taint_evictions: bool = False
     """Whether to begin only when NoExecute taints have evicted their pods, as on a dead node."""
@@ -122,7 +86,10 @@ class Maintenance(Scenario):
     In a drain without an upgrade, the nodes are cordoned before the changes are applied.
     """
     taken_by_undecided: frozenset[str] = frozenset()
-    """The nodes that Pending pods of other workloads take, if it is unknown whether they fit."""
+    """The nodes on which to place the Pending pods of other workloads whose fit is unknown.
+
+    This is set only to test whether such pods could change the result.
+    """
     on_progress: OnProgress = no_progress
 
     def with_other_times(self) -> Self:
@@ -151,20 +118,21 @@ class Maintenance(Scenario):
 
 
 def ailing_workloads(world: World) -> set[Owner]:
-    """Return the workloads that get a new Ready pod, although some of their pods now fail."""
-    first = world.initial
-    started = {event.workload for event in world.events if event.code == "ready"}
+    """Return the workloads that get a new Ready pod, although they were failing at the start."""
+    initial = world.initial
+    with_new_ready_pod = {event.workload for event in world.events if event.code == "ready"}
 
-    def ails(owner: Owner) -> bool:
-        pods = [live for live in first.store.pods_of_workload(owner) if live.active]
-        item = first.store.workloads.get(owner)
-        return any(not live.ready and live.key not in first.unready.young for live in pods) or (
-            item is not None
-            and len(pods) < item.desired_pods
-            and has_failure_on_record(first.snapshot, item)
-        )
+    def was_failing(owner: Owner) -> bool:
+        pods = [live for live in initial.store.pods_of_workload(owner) if live.active]
+        # A pod in `young` has only just started, so it is too early to say that it fails.
+        if any(not live.ready and live.key not in initial.unready.young for live in pods):
+            return True
+        workload = initial.store.workloads.get(owner)
+        if workload is None or len(pods) >= workload.desired_pods:
+            return False
+        return has_failure_on_record(initial.snapshot, workload)
 
-    return set(filter(ails, world.watched & started))
+    return set(filter(was_failing, world.watched & with_new_ready_pod))
 
 
 def is_bound_to_fail(world: World, live: LivePod) -> bool:
@@ -178,23 +146,26 @@ class Drain(Step):
 
     plan: Maintenance
     settles: bool = True
-    """Whether it waits for the new pods. kubectl itself ends when the old ones are gone."""
+    """Whether the step waits for the new pods. kubectl itself ends when the old ones are gone."""
 
     def perform(self, simulation: Simulation) -> DrainEnd:
         return _Drainer(self.plan, simulation).drain(settles=self.settles)
 
 
 class SettleNewPods(Step):
-    """Wait until the last new pods have started, and note those that an autoscaler may help."""
+    """Wait until the last new pods have started.
+
+    A new pod whose fate depends on an unknown decision of an autoscaler is marked as not checked.
+    """
 
     def perform(self, simulation: Simulation) -> None:
         simulation.run()
         world = simulation.world
-        pods = (
-            world.store.pods.values() if world.initial.last_serial else world.store.pods.created()
-        )
-        new = (live for live in pods if live.uid.startswith(SIMULATED_UID_PREFIX))
-        mark_unknown_scale_ups(world, new)
+        # If the snapshot is the result of an earlier simulation, the pods made there are new too.
+        has_simulated_pods = bool(world.initial.last_serial)
+        pods = world.store.pods.values() if has_simulated_pods else world.store.pods.created()
+        new_pods = (live for live in pods if live.uid.startswith(SIMULATED_UID_PREFIX))
+        mark_unknown_scale_ups(world, new_pods)
 
 
 class DrainEnd(Record):
@@ -231,14 +202,18 @@ class SimulatedMaintenance(Record, dict=True):
     """The result of each node's drain, in the order in which the drains ended."""
     steps: tuple[NodeStep, ...]
     operators: Operators
+    """The simulated operators of the drained pods, such as that of a database."""
     unfinished: frozenset[Owner]
     """The workloads of `Maintenance.first` that lack a Ready pod when the drain begins."""
     doubts: tuple[Doubt, ...] = ()
-    """What was not read, and could stop the real drain."""
+    """The doubts about what was not read, and could stop the real drain."""
 
     @classmethod
     def of(cls, plan: Maintenance, result: Result, end: DrainEnd) -> SimulatedMaintenance:
+        """Return the result of a simulation that has ended, and update its doubts."""
         world = result.world
+        # Real replacements may fare worse than simulated ones. Unrelated Pending pods, however,
+        # should not make the result unknown.
         doubt_new_pods(world, (event.workload for event in world.events if event.code == "ready"))
         set_aside_undecided(world)
         return cls(plan, result, end.drained, end.steps, end.operators, end.unfinished, end.doubts)
@@ -258,25 +233,33 @@ class SimulatedMaintenance(Record, dict=True):
 
     @property
     def anyway(self) -> Anyway:
+        """The preemptions that happen even without the drain, with all that follows from them."""
         return self.result.anyway
 
     @property
     def own_events(self) -> Sequence[SimulationEvent]:
+        """The events of pods that would not happen without the drain."""
         return self.result.own_events
 
     @cached_property
     def effects(self) -> tuple[Effect, ...]:
-        """The effects on workloads. A storage cluster's budgets allow a part of it to be down."""
+        """The effects on the Ready pods of workloads.
+
+        A loss is marked as routine if a storage operator expects it, as for one OSD of Rook.
+        """
         plan = self.maintenance
         effects = self.result.effects
         deleted = (event for event in self.world.events if event.code == "deleted")
-        spared = {event.workload for event in deleted if self.operators.sparing(event.pod)}
-        if plan.options.disable_eviction or not spared:
+        dispensable = {event.workload for event in deleted if self.operators.sparing(event.pod)}
+        # --disable-eviction bypasses the budgets by which the operator limits the loss.
+        if plan.options.disable_eviction or not dispensable:
             return effects
-        return worst_first(
-            replace(e, is_routine=e.owner in spared and not (plan.replacement and e.is_short))
-            for e in effects
-        )
+
+        def is_routine(effect: Effect) -> bool:
+            # After a drain the node is still cordoned, but after an upgrade the pod should be back.
+            return effect.owner in dispensable and not (plan.replacement and effect.is_short)
+
+        return worst_first(replace(effect, is_routine=is_routine(effect)) for effect in effects)
 
     @property
     def left_pending(self) -> list[LivePod]:
@@ -287,25 +270,32 @@ class SimulatedMaintenance(Record, dict=True):
     @property
     def awaited(self) -> list[LivePod]:
         """The pods that were Pending before the drain, and for which a blocking budget waits."""
-        blocked = (each for each in self.blocked if each.why is BlockReason.BUDGET)
-        keys = {b.budgets[0] for b in blocked if not self.never_allows(b.budgets[0], b.pod)}
-        pods = (live for key in sorted(keys) for live in covered_pods(self.world, key))
+        waiting_budgets: set[str] = set()
+        for blocked in self.blocked:
+            if blocked.why is BlockReason.BUDGET:
+                key = blocked.budgets[0]
+                if not self.never_allows(key, blocked.pod):
+                    waiting_budgets.add(key)
+        pods = (live for key in sorted(waiting_budgets) for live in covered_pods(self.world, key))
         return [live for live in pods if live.active and not (live.node or self.is_new(live))]
 
     def doubt_undecided_pods(self) -> None:
-        """Mark the drain as not checked if a pod with an unknown fate can change its result."""
+        """Mark the drain as not checked if a pod with an unknown fate can change its result.
 
-        def result(simulated: SimulatedMaintenance) -> Hashable:
+        To find out, the drain is simulated again, with such Pending pods placed on nodes.
+        """
+
+        def comparable_result(simulated: SimulatedMaintenance) -> Hashable:
             owners = sorted(str(live.owner) for live in simulated.left_pending)
             return tuple(node.drained for node in simulated.drained), tuple(owners)
 
-        def result_if_taken(nodes: frozenset[str]) -> Hashable:
-            # That such a pod gets a node just before its drain is no likelier than any new pod.
-            others = nodes.difference(self.maintenance.nodes)
-            plan = replace(self.maintenance, taken_by_undecided=others)
-            return result(plan.simulate(self.choices.repeat()))
+        def result_if_taken(node_names: frozenset[str]) -> Hashable:
+            # Leave out the drained nodes. Any new pod could land on one just before its drain.
+            other_nodes = node_names.difference(self.maintenance.nodes)
+            plan = replace(self.maintenance, taken_by_undecided=other_nodes)
+            return comparable_result(plan.simulate(self.choices.repeat()))
 
-        doubt_if_they_matter(self.world, result(self), result_if_taken)
+        doubt_if_they_matter(self.world, comparable_result(self), result_if_taken)
 
     @property
     def broken_workloads(self) -> set[Owner]:
@@ -314,10 +304,13 @@ class SimulatedMaintenance(Record, dict=True):
         return set(map(self.world.store.top_owner, owners)) & self.world.watched
 
     def needing_recovery(self, losing: Iterable[WorkloadReadiness]) -> list[str]:
-        """Return those of the workloads whose new pods are only feared to stay not Ready."""
-        feared = {event.workload for event in self.world.events if event.code == "not-ready"}
-        names = set(map(str, feared - self.broken_workloads))
-        return sorted(each.workload for each in losing if each.workload in names)
+        """Return the names of those in `losing` whose new pods are only assumed to stay not Ready.
+
+        That leaves out the `broken_workloads`, whose present pods show that new ones will fail.
+        """
+        not_ready = {event.workload for event in self.world.events if event.code == "not-ready"}
+        names = set(map(str, not_ready - self.broken_workloads))
+        return sorted(readiness.workload for readiness in losing if readiness.workload in names)
 
     @property
     def stopped_at(self) -> str:
@@ -330,29 +323,34 @@ class SimulatedMaintenance(Record, dict=True):
     @property
     def blocked(self) -> list[UnevictedPod]:
         """The pods that stay on the first node that cannot be drained, the decisive ones first."""
-        node = next((each for each in self.drained if not each.drained), None)
+        node = next((result for result in self.drained if not result.drained), None)
         if node is None:
             return []
-        # If time runs out, the pods that are still stopping are what the others wait for.
-        return sorted(
-            node.blocked, key=lambda each: (each.why is BlockReason.TERMINATING) != node.out_of_time
-        )
+        # If time runs out, the pods that are still stopping come first, because the others wait
+        # for them. Otherwise they come last.
+        if node.out_of_time:
+            return sorted(node.blocked, key=lambda pod: pod.why is not BlockReason.TERMINATING)
+        return sorted(node.blocked, key=lambda pod: pod.why is BlockReason.TERMINATING)
 
     @property
     def may_have_no_blocker(self) -> bool:
-        """Whether only pods stop the drain that may have got their node because it looks empty."""
-        first = self.world.initial
-        pods = [each.pod for each in self.blocked]
-        were_pending = all(first.has(live) and not first.has_on_node(live) for live in pods)
-        return were_pending and bool(unseen_pods(first.snapshot))
+        """Whether the pods that stop the drain may not be on its node in the real cluster.
+
+        That is so if all of them were Pending at the start, and the input lacks some pods. The node
+        may then only look as if it had room for them.
+        """
+        initial = self.world.initial
+        pods = [blocked.pod for blocked in self.blocked]
+        were_pending = all(initial.has(live) and not initial.has_on_node(live) for live in pods)
+        return were_pending and bool(unseen_pods(initial.snapshot))
 
     @property
     def all_blocked(self) -> list[UnevictedPod]:
         """The pods that stay on any of the drained nodes."""
-        return [each for node in self.drained for each in node.blocked]
+        return [blocked for node in self.drained for blocked in node.blocked]
 
     def never_allows(self, key: str, blocked: LivePod) -> bool:
-        """Whether the budget `key` keeps the pod even if all other pods are Ready."""
+        """Return whether the budget `key` keeps the pod `blocked` even if all pods are Ready."""
         if self.operators.governs(key):
             obstacle = self.operators.obstacle(key, blocked)
             return obstacle is not None and obstacle.lasting
@@ -375,9 +373,10 @@ class SimulatedMaintenance(Record, dict=True):
 
 
 class _Drainer:
+    """Carries out a `Maintenance` in a running simulation, and records its steps."""
+
     def __init__(self, maintenance: Maintenance, simulation: Simulation) -> None:
         self._plan = maintenance
-
         self.simulation = simulation
         self.world = simulation.world
         self._api = EvictionApi(self.world)
@@ -386,15 +385,15 @@ class _Drainer:
         self.unfinished = frozenset[Owner]()
         self._new_node_count = 0
         self._models = iter(maintenance.replacement.models if maintenance.replacement else ())
-        names = set(maintenance.nodes)
-        index = self.world.budgets
-        self._pods = self.world.store.pods.on_nodes(names)
-        self.simulation.disruption.recount(
-            sorted({key for live in self._pods for key in index.of(live.pod)})
-        )
+        budget_index = self.world.budgets
+        self._pods = self.world.store.pods.on_nodes(set(maintenance.nodes))
+        # Evictions are decided by a budget's status, so bring that up to date first.
+        budget_keys = {key for live in self._pods for key in budget_index.of(live.pod)}
+        self.simulation.disruption.recount(sorted(budget_keys))
         self.operators = Operators(self.simulation, self._pods)
 
     def drain(self, *, settles: bool) -> DrainEnd:
+        """Run the whole drain or upgrade. With `settles`, also wait for the last new pods."""
         self.world.watched.update(filter(None, map(self.world.store.workload_of, self._pods)))
         if self._plan.after_taint_evictions:
             EvictByTaints().perform(self.simulation)
@@ -404,9 +403,11 @@ class _Drainer:
             self.simulation.apply_workloads(self._plan.first)
             self.simulation.run()
             self.simulation.wait()
-            self.unfinished = frozenset(map(Owner.of, filter(self._is_short, self._plan.first)))
+            self.unfinished = frozenset(
+                Owner.of(item) for item in self._plan.first if self._lacks_ready_pods(item)
+            )
         if self._plan.replacement is None:
-            self._drain([self._plan.nodes])
+            self._run_kubectl([self._plan.nodes])
         else:
             self._replace_all(self._plan.replacement)
         if settles:
@@ -417,15 +418,17 @@ class _Drainer:
         )
 
     def _doubts(self) -> Iterator[Doubt]:
+        """Yield a doubt if the input lacks pods, or lacks budgets although pods were evicted."""
         snapshot = self.world.snapshot
-        if unseen := unseen_pods(snapshot):
-            yield Doubt(unseen, rows=(SAVE_ALL_PODS,), code=DoubtCode.NOT_READ)
-        elif not snapshot.read(PodDisruptionBudget) and any(
-            event.facts.get("why") == "evicted" for event in self.world.events
-        ):
+        if message := unseen_pods(snapshot):
+            yield Doubt(message, rows=(SAVE_ALL_PODS,), code=DoubtCode.NOT_READ)
+        elif not snapshot.read(PodDisruptionBudget) and self._has_evicted_pods():
             yield unread_budgets(self.world)
 
-    def _is_short(self, item: Workload) -> bool:
+    def _has_evicted_pods(self) -> bool:
+        return any(event.facts.get("why") == "evicted" for event in self.world.events)
+
+    def _lacks_ready_pods(self, item: Workload) -> bool:
         pods = [live for live in self.world.store.pods_of_workload(Owner.of(item)) if live.active]
         return sum(live.ready for live in pods) < max(item.desired_pods, len(pods))
 
@@ -439,6 +442,7 @@ class _Drainer:
             nodes.cordon(self.world, name)
 
     def _replace_all(self, replacement: NodeReplacement) -> None:
+        """Upgrade the nodes in batches: drain a batch, and then bring its nodes back."""
         if replacement.cordon_first:
             self._cordon_all()
         if replacement.surge:
@@ -446,20 +450,21 @@ class _Drainer:
             for _ in range(replacement.surge):
                 self._add_new_node()
             self._advance_clock(1)
-        for begin in range(0, len(self._plan.nodes), replacement.at_once):
-            batch = self._plan.nodes[begin : begin + replacement.at_once]
-            drained = self._drain([(name,) for name in batch])
+        for start in range(0, len(self._plan.nodes), replacement.at_once):
+            batch = self._plan.nodes[start : start + replacement.at_once]
+            is_drained = self._run_kubectl([(name,) for name in batch])
             self._advance_clock(NODE_DOWNTIME_SECONDS)
-            if not drained and not replacement.by_force:
+            if not is_drained and not replacement.by_force:
                 return
             for name in batch:
                 self._bring_back(name, replacement)
             self._advance_clock(1)
-            self._plan.on_progress("nodes", begin + len(batch), len(self._plan.nodes))
+            self._plan.on_progress("nodes", start + len(batch), len(self._plan.nodes))
         if replacement.comes_back is not NodeReturn.NEW_NAME and self._new_node_count:
             self._remove_surge_nodes()
 
     def _bring_back(self, name: str, replacement: NodeReplacement) -> None:
+        """Uncordon a drained node, or replace it with a new one, as the strategy says."""
         if replacement.comes_back is NodeReturn.UNCORDONED:
             self._record_step("uncordoned", name)
             nodes.uncordon(
@@ -469,7 +474,7 @@ class _Drainer:
         self._record_step("removed", name)
         nodes.remove(self.world, name)
         if replacement.comes_back is NodeReturn.SAME_NAME:
-            self._add(name, name)
+            self._add_node(name, like=name)
         else:
             self._add_new_node()
 
@@ -479,7 +484,7 @@ class _Drainer:
         This happens after the upgraded nodes are back in service.
         """
         names = [f"new-{number + 1}" for number in range(self._new_node_count)]
-        self._drain([(name,) for name in names])
+        self._run_kubectl([(name,) for name in names])
         for name in names:
             self._record_step("removed", name)
             nodes.remove(self.world, name)
@@ -492,8 +497,11 @@ class _Drainer:
         old = self._plan.snapshot.all(Node)
         if self._plan.replacement is None or not self._plan.replacement.by_zone:
             return names
-        first = {old[name].labels.get(ZONE): name for name in reversed(names)}.values()
-        return tuple(sorted(names, key=lambda name: name not in first))
+        # The first node of each zone comes before all other nodes.
+        first_by_zone: dict[str | None, str] = {}
+        for name in names:
+            first_by_zone.setdefault(old[name].labels.get(ZONE), name)
+        return tuple(sorted(names, key=lambda name: name not in first_by_zone.values()))
 
     def _add_new_node(self) -> None:
         """Add a new node that is a copy of the next old node.
@@ -503,9 +511,10 @@ class _Drainer:
         if self._new_node_count < len(self._plan.nodes):
             like = self._template_nodes[self._new_node_count]
             self._new_node_count += 1
-            self._add(f"new-{self._new_node_count}", like)
+            self._add_node(f"new-{self._new_node_count}", like)
 
-    def _add(self, name: str, like: str) -> None:
+    def _add_node(self, name: str, like: str) -> None:
+        """Add an upgraded node that copies the next of `models`, or else the old node `like`."""
         self._record_step("added", name)
         old = self._plan.snapshot.all(Node)[like]
         replacement = self._plan.replacement or NodeReplacement()
@@ -514,26 +523,29 @@ class _Drainer:
         new = with_lasting_fault(new, model, self._plan.snapshot)
         nodes.add(self.world, replacement.upgrade_node(new), old)
 
-    def _drain(self, calls: Sequence[tuple[str, ...]]) -> bool:
+    def _run_kubectl(self, calls: Sequence[tuple[str, ...]]) -> bool:
         """Run kubectl drain commands in parallel, and return whether all nodes were drained.
 
         Each item of `calls` holds the node names for one command.
         """
-        for name in (name for names in calls for name in names):
-            if not self.world.cluster.nodes[name].node.spec.unschedulable:
-                self._record_step("cordoned", name)
+        for names in calls:
+            for name in names:
+                if not self.world.cluster.nodes[name].node.spec.unschedulable:
+                    self._record_step("cordoned", name)  # `Kubectl` does the cordoning
         running = [Kubectl(self.world, self._api, names, self._plan.options) for names in calls]
 
         def ended() -> bool:
-            over = [kubectl.advance() for kubectl in running]
-            return all(over)
+            # A list, because every command must advance, even if an earlier one is not done.
+            are_done = [kubectl.advance() for kubectl in running]
+            return all(are_done)
 
         def stuck() -> bool:
             return self.world.is_idle and all(kubectl.is_stuck for kubectl in running)
 
+        # `settled` turns False if the simulation reaches its limit of steps.
         while self.world.settled and not ended():
             self.simulation.run(until=lambda: ended() or stuck())
-            if not ended():
+            if not ended():  # a command with several nodes may then go on with its next node
                 for kubectl in running:
                     kubectl.give_up()
         results = [result for kubectl in running for result in kubectl.results]
