@@ -1,4 +1,10 @@
-"""The answer of `kschedx check`: the problems that applying a set of manifests would cause."""
+"""The answer of `kschedx check`: the problems that applying a set of manifests would cause.
+
+The apply is simulated in a snapshot of the cluster. With --no-cluster, the snapshot is an "assumed
+cluster", whose nodes are made up to suit the manifests. A finding is a violation of one rule by one
+object, such as a Deployment whose new pods fit no node. The "base" is the previous version of the
+manifests; what is already wrong with it is not reported.
+"""
 
 from __future__ import annotations
 
@@ -8,11 +14,8 @@ from functools import partial
 from kschedx.answers.limited import with_work_limit
 from kschedx.answers.setup import Setup, control_plane_of
 from kschedx.base.words import join_names
-from kschedx.changes.deploy.manifests.plan import (
-    ManifestChange,
-    plan_apply,
-    unseen_deletions,
-)
+from kschedx.changes.deploy.manifests.plan import ManifestChange
+from kschedx.changes.deploy.manifests.planning import plan_apply, unseen_deletions
 from kschedx.changes.deploy.manifests.removals import find_unknown_removals
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 from kschedx.changes.deploy.operated.pod_sets import resources_in
@@ -60,14 +63,20 @@ def check(  # noqa: PLR0913
     configuration cannot be read.
     """
     settings = settings or CheckSettings()
-    assumed = (assumption(snapshot),) if snapshot.assumed_nodes else ()
-    find_in = partial(_find, change=change, setup=setup, settings=settings, with_fixes=with_fixes)
+    assumed_cluster_notes = (assumption(snapshot),) if snapshot.assumed_nodes else ()
+    find_in = partial(
+        _collect_findings, change=change, setup=setup, settings=settings, with_fixes=with_fixes
+    )
     new, in_base, applied = find_in(snapshot)
-    for cluster, workloads in own_clusters(change, snapshot) if assumed else ():
-        keys = {finding.key for finding in (*new, *in_base)}
-        more, known, _ = find_in(cluster)
-        new += (each for each in more if each.object in workloads and each.key not in keys)
-        in_base += (each for each in known if each.object in workloads and each.key not in keys)
+    if assumed_cluster_notes:
+        # Pods that must keep apart may spread to the nodes that were assumed for other workloads,
+        # which hides that their own nodes are too few. Check them in a smaller cluster too.
+        for cluster, workloads in own_clusters(change, snapshot):
+            seen_keys = {finding.key for finding in (*new, *in_base)}
+            more_new, more_in_base, _ = find_in(cluster)
+            new += (f for f in more_new if f.object in workloads and f.key not in seen_keys)
+            in_base += (f for f in more_in_base if f.object in workloads and f.key not in seen_keys)
+
     plan = applied.plan
     manifests = plan.manifests
     snapshot = plan.before
@@ -80,24 +89,12 @@ def check(  # noqa: PLR0913
     ]
     if any(finding.suspects for finding in reported):
         reported = list(with_fields(reported, manifests))
-    targets = (Checked(t.shown, t.place, t.change) for t in applied.targets)
-    hooks = (
-        Checked(ObjectName.of(hook.item), manifests.source(hook.item), NEW)
-        for hook in manifests.hooks
-    )
-    jobs = (
-        Checked(ObjectName.of(job), manifests.source(job), NEW)
-        for job in manifests.new_volcano_jobs(snapshot)
-    )
-    resources = (
-        Checked(ObjectName.of(item), manifests.source(item), difference)
-        for resource_change in plan.resources
-        for item, difference in resource_change.without_workload()
-    )
+
     failing = {finding.object for finding in reported if is_error(finding)}
     additions = tuple(assumed_additions(applied, reported))
+    # These notes say what the verdict does not cover. Some of them only qualify a pass.
     limits = (
-        *assumed,
+        *assumed_cluster_notes,
         *snapshot.warnings,
         *setup.scheduler.doubts,
         *plan.limits(failing),
@@ -107,19 +104,14 @@ def check(  # noqa: PLR0913
         *(() if failing or not applied.targets else assumed_no_quota(snapshot)),
         *notes_on_additions(additions),
     )
-    judged = {finding.object for finding in new if finding.rule != NOT_CHECKED}
-    queued = (
-        Checked(name, place, NEW)
-        for name, place in _queued_resources(manifests)
-        if name in judged or all(finding.object != name for finding in new)
-    )
     return CheckReport(
         scheduler=setup.scheduler.name,
         version_assumed=setup.version_assumed,
         node_count=len(snapshot.all(Node)),
-        cluster_assumed=bool(assumed),
-        checked=tuple(sorted({*targets, *hooks, *jobs, *resources, *queued}, key=_order)),
+        cluster_assumed=bool(assumed_cluster_notes),
+        checked=_list_checked_objects(applied, new),
         findings=tuple(sorted(reported, key=lambda finding: finding.order)),
+        # CheckOutcome lists its values from worst to best, so this is the worst outcome.
         outcome=min(
             map(outcome_of, new), key=list(CheckOutcome).index, default=CheckOutcome.PASSES
         ),
@@ -131,7 +123,7 @@ def check(  # noqa: PLR0913
         compared_to_base=change.base is not None,
         not_checked=tuple(sorted({f.object for f in new if f.leaves_unchecked})),
         deleted=tuple(sorted(map(ObjectName.of, plan.pruned))),
-        rolled_out=tuple(t.shown for t in applied.targets if _rolls_out(t)),
+        rolled_out=tuple(target.shown for target in applied.targets if _rolls_out(target)),
         seem_unchanged=plan.seem_unchanged,
         additions=additions,
         limits=limits,
@@ -140,7 +132,38 @@ def check(  # noqa: PLR0913
     )
 
 
-def _find(
+def _list_checked_objects(
+    applied: SimulatedApply, findings: Sequence[Finding]
+) -> tuple[Checked, ...]:
+    """Return the objects that the report lists as checked, in the order of the manifest files."""
+    plan = applied.plan
+    manifests = plan.manifests
+    targets = (Checked(target.shown, target.place, target.change) for target in applied.targets)
+    hooks = (
+        Checked(ObjectName.of(hook.item), manifests.source(hook.item), NEW)
+        for hook in manifests.hooks
+    )
+    volcano_jobs = (
+        Checked(ObjectName.of(job), manifests.source(job), NEW)
+        for job in manifests.new_volcano_jobs(plan.before)
+    )
+    resources = (
+        Checked(ObjectName.of(item), manifests.source(item), difference)
+        for resource_change in plan.resources
+        for item, difference in resource_change.without_workload()
+    )
+    # A resource in a queue of Kueue is left out if its only findings say "not checked".
+    judged = {finding.object for finding in findings if finding.rule != NOT_CHECKED}
+    not_judged = {finding.object for finding in findings} - judged
+    queued = (
+        Checked(name, place, NEW)
+        for name, place in _queued_resources(manifests)
+        if name not in not_judged
+    )
+    return tuple(sorted({*targets, *hooks, *volcano_jobs, *resources, *queued}, key=_file_order))
+
+
+def _collect_findings(
     snapshot: Snapshot,
     change: ManifestChange,
     setup: Setup,
@@ -148,9 +171,13 @@ def _find(
     *,
     with_fixes: bool,
 ) -> tuple[list[Finding], list[Finding], SimulatedApply]:
-    """Return the new findings, those that the base has too, and the simulated cluster."""
+    """Simulate the apply in one cluster, and compare its findings with those of the base.
+
+    Return the new findings, the findings that the base has too, and the simulation.
+    """
     control_plane = control_plane_of(setup, snapshot)
     if snapshot.assumed_nodes and change.base is not None:
+        # An assumed cluster does not run the previous version yet, so install that first.
         snapshot = with_base(snapshot, change.base, control_plane)
         control_plane = control_plane_of(setup, snapshot)
 
@@ -161,28 +188,33 @@ def _find(
     find_in = partial(find, control_plane, options, with_fixes=with_fixes)
     plan = plan_apply(change, snapshot, control_plane.server)
     findings, applied = find_in(plan)
+    # A finding about the input itself is always reported, even if the base has it too.
     about_input = [finding for finding in findings if finding.about_input]
     findings = [finding for finding in findings if not finding.about_input]
     if (removals := find_unknown_removals(plan, change)) is not None:
-        findings = merge_both_cases(
-            findings, find_in(removals.removing, with_fixes=False)[0], removals
-        )
+        # It is unknown whether the apply removes what the manifests lack, so check both cases.
+        findings_if_removed, _ = find_in(removals.removing, with_fixes=False)
+        findings = merge_both_cases(findings, findings_if_removed, removals)
     new, in_base = compare_with_base(findings, change, plan, find_in)
-    return [*_without_repeats(new), *about_input], in_base, applied
+    return [*_without_repeated_failures(new), *about_input], in_base, applied
 
 
 def _rolls_out(target: Target) -> bool:
-    item = target.rollable
+    """Return whether the apply replaces the pods of an existing workload."""
+    workload = target.rollable
     return (
-        target.change == CHANGED and item is not None and item.replaces_pods and item.replicas > 0
+        target.change == CHANGED
+        and workload is not None
+        and workload.replaces_pods
+        and workload.replicas > 0
     )
 
 
-def _without_repeats(findings: Sequence[Finding]) -> Iterator[Finding]:
-    """Yield the findings, but "already-failing" only if no other warns of those pods."""
+def _without_repeated_failures(findings: Sequence[Finding]) -> Iterator[Finding]:
+    """Yield the findings, without "already-failing" if another finding warns of the same pods."""
     others = (finding for finding in findings if finding.topic is not RiskTopic.ALREADY_FAILING)
     at_risk = CheckOutcome.AT_RISK
-    named = {
+    warned_objects = {
         finding.object
         for finding in others
         if finding.topic.stops_pods or outcome_of(finding) is at_risk
@@ -190,31 +222,40 @@ def _without_repeats(findings: Sequence[Finding]) -> Iterator[Finding]:
     return (
         finding
         for finding in findings
-        if finding.topic is not RiskTopic.ALREADY_FAILING or finding.object not in named
+        if finding.topic is not RiskTopic.ALREADY_FAILING or finding.object not in warned_objects
     )
 
 
 def _without_repeated_risks(findings: Sequence[Finding]) -> list[Finding]:
-    """Leave out the notes whose risk another finding has, or whose change is refused.
+    """Leave out the findings that add nothing to the others.
 
-    A conflict says itself which replicas a forced apply would reset.
+    A finding of the catch-all rule for other risks is left out if more specific findings cover its
+    risks, or if the API server refuses its object anyway. The remaining ones go last.
     """
-    other_risk = RULE_OF_TOPIC[RiskTopic.OTHER].code
+    catch_all_rule = RULE_OF_TOPIC[RiskTopic.OTHER].code
     conflicts = {finding.object for finding in findings if finding.topic is RiskTopic.CONFLICT}
-    others = [
-        f
-        for f in findings
-        if f.rule != other_risk
-        if f.topic is not RiskTopic.RESET_REPLICAS or f.object not in conflicts
-    ]
-    said = {risk.key for finding in others for risk in finding.assessment.risks}
-    refused = {each.object for each in others if each.assessment.verdict is Verdict.REFUSED}
-    notes = (each for each in findings if each.rule == other_risk and each.object not in refused)
-    return others + [f for f in notes if any(risk.key not in said for risk in f.assessment.risks)]
+    specific = []
+    for finding in findings:
+        # The finding about a conflict already says which replicas a forced apply would reset.
+        repeats_conflict = finding.topic is RiskTopic.RESET_REPLICAS and finding.object in conflicts
+        if finding.rule != catch_all_rule and not repeats_conflict:
+            specific.append(finding)
+
+    covered_risks = {risk.key for finding in specific for risk in finding.assessment.risks}
+    refused = {
+        finding.object for finding in specific if finding.assessment.verdict is Verdict.REFUSED
+    }
+    remaining = []
+    for finding in findings:
+        if finding.rule != catch_all_rule or finding.object in refused:
+            continue
+        if any(risk.key not in covered_risks for risk in finding.assessment.risks):
+            remaining.append(finding)
+    return specific + remaining
 
 
 def _queued_resources(manifests: Manifests) -> Iterator[tuple[ObjectName, Source | None]]:
-    """Yield the custom resources that name a queue of Kueue, each with its place."""
+    """Yield the custom resources that name a queue of Kueue, each with its place in the files."""
     for resource in manifests.custom:
         if QUEUE_LABEL in resource.labels:
             yield ObjectName(resource.kind, resource.namespace, resource.name), resource.source
@@ -228,16 +269,18 @@ def _batch_scheduler_notes(applied: SimulatedApply) -> Iterator[str]:
     schedulers = applied.world.batch_schedulers
     for name in schedulers:
         pods = applied.world.store.pods.with_keys(applied.by_pod)
-        names = {
-            str(applied.by_pod[p.key].shown) for p in pods if p.pod.spec.scheduler_name == name
+        owners = {
+            str(applied.by_pod[live.key].shown)
+            for live in pods
+            if live.pod.spec.scheduler_name == name
         }
-        if names:
+        if owners:
             yield (
-                f"{schedulers[name].name} decides about {join_names(sorted(names))}. It runs once "
+                f"{schedulers[name].name} decides about {join_names(sorted(owners))}. It runs once "
                 f"a second, after kube-scheduler, and takes the first of several equal nodes"
             )
 
 
-def _order(item: Checked) -> tuple[str, int, int, ObjectName]:
+def _file_order(item: Checked) -> tuple[str, int, int, ObjectName]:
     place = item.place or Source("")
     return place.file, place.line, place.column, item.object

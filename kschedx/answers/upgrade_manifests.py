@@ -1,4 +1,11 @@
-"""Simulation of the rollouts that applying a set of manifests would start."""
+"""Answers `kschedx simulate-upgrade --to FILE`: do the rollouts that the manifests start complete?
+
+An `ApplyPlan` lists the writes and deletions with which a tool would apply the manifests, and has a
+`Target` for each of their workloads. Often the input does not show whether the apply removes a
+field or an object that the manifests leave out. Both possibilities are then simulated, and a
+rollout that gets stuck in only one of them is reported as "not checked". `shown` is the name by
+which the answer calls an object.
+"""
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
@@ -13,12 +20,8 @@ from kschedx.answers.upgrade_list import not_simulated, simulate_together
 from kschedx.base.errors import KschedxError, UsageError
 from kschedx.base.record import Record, replace
 from kschedx.base.words import as_sentence, join_names
-from kschedx.changes.deploy.manifests.plan import (
-    ApplyPlan,
-    ManifestChange,
-    UncheckedInput,
-    plan_apply,
-)
+from kschedx.changes.deploy.manifests.plan import ApplyPlan, ManifestChange, UncheckedInput
+from kschedx.changes.deploy.manifests.planning import plan_apply
 from kschedx.changes.deploy.manifests.removals import find_unknown_removals
 from kschedx.changes.deploy.manifests.simulated import apply_non_workloads
 from kschedx.changes.deploy.target import NEW, Target
@@ -46,7 +49,7 @@ from kschedx.output.reports.upgrade import (
 )
 
 Answer = RolloutReport | RolloutList
-_ONE_OFF = "Jobs, hooks and bare pods are not simulated; kschedx check does that"
+_ONE_OFF_ASSUMPTION = "Jobs, hooks and bare pods are not simulated; kschedx check does that"
 
 
 class SelectedWorkload(Record):
@@ -73,66 +76,93 @@ def simulate_manifests(
     Return a full report for one workload, or a list for several. Raises KschedxError if the
     manifests lack the selected workload, or if the API server would reject it.
     """
+    # `plan` assumes that the cluster keeps whatever may or may not be removed. If there is anything
+    # of the sort, `unknown_removals.removing` is the plan in which it is removed.
     plan = plan_apply(change, snapshot, setup.server)
-    uncertainty = find_unknown_removals(plan, change)
-    variants = (plan,) if uncertainty is None else (plan, uncertainty.removing)
-    for item in UncheckedInput.of(change).unrendered_base:
-        problem = f"--base: {item.tool} {item.folder} must be rendered first"
-        raise KschedxError("template-not-rendered", problem, hint=item.advice_for_base)
-    unchecked = {
+    unknown_removals = find_unknown_removals(plan, change)
+    possible_plans = (plan,) if unknown_removals is None else (plan, unknown_removals.removing)
+    for unrendered in UncheckedInput.of(change).unrendered_base:
+        problem = f"--base: {unrendered.tool} {unrendered.folder} must be rendered first"
+        raise KschedxError("template-not-rendered", problem, hint=unrendered.advice_for_base)
+
+    unsimulated = _find_unsimulated_objects(plan)
+    if unsimulated and not any(target.before and target.rollable for target in plan.targets):
+        return not_simulated(setup, unsimulated, "; ".join(dict.fromkeys(unsimulated.values())))
+
+    refusals_by_plan = [
+        list(_describe_refusals(variant, selection, setup)) for variant in possible_plans
+    ]
+    first_refusal = next((messages[0] for messages in refusals_by_plan if messages), "")
+    if all(refusals_by_plan):
+        raise KschedxError("immutable-field", first_refusal)
+
+    chosen = _choose_workloads(possible_plans, change, selection)
+    answer = _simulate_plan(plan, chosen, selection, setup, options)
+    doubts = _find_doubts_about_completion(plan, answer)
+    if unknown_removals is not None:
+        quick_options = replace(options, fixes=False, undo=False)
+        answer_if_removed = _simulate_plan(
+            unknown_removals.removing, chosen, selection, setup, quick_options
+        )
+        for name, reason in _find_uncertain_rollouts(answer, answer_if_removed, first_refusal):
+            doubts[name] = reason.with_rows(*unknown_removals.rows)
+
+    custom_resources = (
+        ObjectName(resource.kind, resource.namespace, resource.name)
+        for resource in UncheckedInput.of(change).custom_resources
+    )
+    not_checked = (*_one_off_objects(plan), *custom_resources, *unsimulated)
+    answer = replace(_mark_not_checked(answer, doubts), not_checked=not_checked)
+    if isinstance(answer, RolloutReport):
+        return _with_doubts(answer, unchecked_objects(not_checked))
+    return answer
+
+
+def _find_unsimulated_objects(plan: ApplyPlan) -> dict[ObjectName, str]:
+    """Return the custom resources and workloads that cannot be simulated, each with the reason."""
+    reasons = {
         resource.shown: resource.unchecked for resource in plan.resources if resource.unchecked
     }
-    unchecked |= {
-        resource.shown: "a run has no rollout" for resource in plan.resources if resource.stages
+    for resource in plan.resources:
+        if resource.stages:  # The resource runs once, like an Argo Workflow.
+            reasons[resource.shown] = "a run has no rollout"
+    for target in plan.targets:
+        if target.unread:
+            reasons[target.shown] = target.why_not_simulated
+    return reasons
+
+
+def _find_doubts_about_completion(plan: ApplyPlan, answer: Answer) -> dict[ObjectName, Summary]:
+    """Return the workloads whose rollouts succeed in the simulation but may fail in reality.
+
+    The value for each workload is the reason: a conflict between field managers, or fields whose
+    effect kschedx does not know.
+    """
+    succeeding = {
+        name for name, outcome in _outcome_by_workload(answer).items() if not outcome.stops
     }
-    unchecked |= {
-        target.shown: target.why_not_simulated for target in plan.targets if target.unread
-    }
-    if unchecked and not any(target.before and target.rollable for target in plan.targets):
-        return not_simulated(setup, unchecked, "; ".join(dict.fromkeys(unchecked.values())))
-    refusals = [list(_refusals(way, selection, setup)) for way in variants]
-    if all(refusals):
-        raise KschedxError("immutable-field", refusals[0][0])
-    chosen = _choose_workloads(variants, change, selection)
-    answer = _simulate_plan(plan, chosen, selection, setup, options)
-    completing = {name for name, outcome in _outcomes(answer).items() if not outcome.stops}
-    reasons = {
-        t.shown: Summary(
-            "the upgrade may fail with a conflict",
-            (Row(Label.WHY, f"{t.conflicts} needs --force-conflicts: {conflict_of(t).label}"),),
-        )
-        for t in plan.targets
-        if t.conflicts and t.shown in completing
-    }
-    for name, why in (field for field in plan.unknown_fields if field[0] in completing):
-        reasons[name] = Summary("the manifest has unknown fields", (Row(Label.WHY, why),))
-    if uncertainty is not None:
-        quick = replace(options, fixes=False, undo=False)
-        other = _simulate_plan(uncertainty.removing, chosen, selection, setup, quick)
-        refused = next((messages[0] for messages in refusals if messages), "")
-        for name, reason in _differences(answer, other, refused):
-            reasons[name] = reason.with_rows(*uncertainty.rows)
-    custom = (
-        ObjectName(c.kind, c.namespace, c.name) for c in UncheckedInput.of(change).custom_resources
-    )
-    left_out = *_one_off_objects(plan), *custom, *unchecked
-    answer = replace(_mark_not_checked(answer, reasons), not_checked=left_out)
-    return (
-        _with_doubts(answer, unchecked_objects(left_out))
-        if isinstance(answer, RolloutReport)
-        else answer
-    )
+    doubts: dict[ObjectName, Summary] = {}
+    for target in plan.targets:
+        if target.conflicts and target.shown in succeeding:
+            why = f"{target.conflicts} needs --force-conflicts: {conflict_of(target).label}"
+            doubts[target.shown] = Summary(
+                "the upgrade may fail with a conflict", (Row(Label.WHY, why),)
+            )
+    for name, why in plan.unknown_fields:
+        if name in succeeding:
+            doubts[name] = Summary("the manifest has unknown fields", (Row(Label.WHY, why),))
+    return doubts
 
 
 def _with_doubts(report: RolloutReport, doubts: Sequence[Doubt]) -> RolloutReport:
-    known = report.assessment
-    assessment = Assessment.across([known, Assessment.of((), doubts)])
-    more = (row for row in assessment.rows() if doubts and row.label is Label.UNSURE)
-    return replace(report, assessment=assessment, rows=in_label_order((*report.rows, *more)))
+    """Return the report with the doubts added to its assessment and to its rows."""
+    assessment = Assessment.across([report.assessment, Assessment.of((), doubts)])
+    doubt_rows = (row for row in assessment.rows() if doubts and row.label is Label.UNSURE)
+    return replace(report, assessment=assessment, rows=in_label_order((*report.rows, *doubt_rows)))
 
 
-def _undecided(assessment: Assessment, why: Summary) -> Assessment:
-    """Return the assessment of a rollout that may also end otherwise."""
+def _make_uncertain(assessment: Assessment, why: Summary) -> Assessment:
+    """Return the assessment with the doubt `why` added, and without a claim of being stuck."""
     is_stuck = assessment.verdict is Verdict.STUCK
     return Assessment.of(() if is_stuck else assessment.risks, (why.as_doubt, *assessment.doubts))
 
@@ -142,9 +172,12 @@ def _one_off_objects(plan: ApplyPlan) -> list[ObjectName]:
 
     These are hooks (such as Helm hooks), new Jobs and new pods without a controller.
     """
-    created = (t for t in plan.targets if t.change == NEW and t.shown == ObjectName.of(t.item))
-    new = (target.shown for target in created if runs_to_completion(target.item))
-    return list(dict.fromkeys((*(ObjectName.of(h.item) for h in plan.manifests.hooks), *new)))
+    names = [ObjectName.of(hook.item) for hook in plan.manifests.hooks]
+    for target in plan.targets:
+        is_created = target.change == NEW and target.shown == ObjectName.of(target.item)
+        if is_created and runs_to_completion(target.item):
+            names.append(target.shown)
+    return list(dict.fromkeys(names))
 
 
 def _changed_workloads(plan: ApplyPlan) -> list[Target]:
@@ -152,42 +185,44 @@ def _changed_workloads(plan: ApplyPlan) -> list[Target]:
 
     Kinds without rollouts, such as Jobs, are left out.
     """
-    return [t for t in plan.targets if t.rollable is not None and t.item is not t.before]
+    return [
+        target
+        for target in plan.targets
+        if target.rollable is not None and target.item is not target.before
+    ]
 
 
 def _choose_workloads(
-    variants: Sequence[ApplyPlan], change: ManifestChange, selection: SelectedWorkload
+    possible_plans: Sequence[ApplyPlan], change: ManifestChange, selection: SelectedWorkload
 ) -> list[Owner]:
-    rollable = [target for target in variants[0].targets if target.rollable is not None]
+    """Return the workloads to report on: the selected one, or else those the manifests change.
+
+    The first of `possible_plans` removes the least, and the last removes the most. Raises
+    KschedxError if there is nothing to simulate, or if an edit could apply to several workloads.
+    """
+    targets = possible_plans[0].targets
+    with_rollouts = [target for target in targets if target.rollable is not None]
     if selection.stored is not None:
         owner = Owner.of(selection.stored)
-        if owner not in {target.owner for target in rollable}:
-            names = join_names([str(target.shown) for target in variants[0].targets])
+        if owner not in {target.owner for target in with_rollouts}:
+            names = join_names([str(target.shown) for target in targets])
             name = f"{owner.kind.lower()}/{owner.namespace}/{owner.name}"
             raise KschedxError("no-such-workload", f"--to has no {name}", hint=names or None)
         return [owner]
-    stored = [target.owner for target in rollable if target.before or target.replaces]
-    if not rollable or not (stored or change.base or variants[-1].pruned):
-        unknown = [f"{c.kind.lower()}/{c.name}" for c in UncheckedInput.of(change).custom_resources]
-        if unknown and not rollable:
-            raise KschedxError(
-                "no-such-workload",
-                f"--to: kschedx does not know the fields of {join_names(unknown)}",
-                hint=(
-                    "if it has pods, name the change: "
-                    f"kschedx simulate-upgrade {unknown[0]} --requests cpu=2"
-                ),
-            )
-        raise KschedxError(
-            "no-such-workload",
-            f"--to: the cluster contains no {ROLLABLE_KINDS} of this manifest",
-            hint="kschedx check FILE checks new workloads",
-        )
-    written = list(
-        dict.fromkeys(target.owner for way in variants for target in _changed_workloads(way))
-    )
-    changed = [owner for owner in written if owner in stored] or stored
-    chosen = changed if change.base is None and len(changed) == 1 else written or stored
+
+    existing = [target.owner for target in with_rollouts if target.before or target.replaces]
+    is_upgrade = existing or change.base or possible_plans[-1].pruned
+    if not with_rollouts or not is_upgrade:
+        raise _error_for_nothing_to_upgrade(change, has_rollouts=bool(with_rollouts))
+
+    changed_or_new: list[Owner] = []
+    for plan in possible_plans:
+        changed_or_new += (target.owner for target in _changed_workloads(plan))
+    changed_or_new = list(dict.fromkeys(changed_or_new))
+    upgraded = [owner for owner in changed_or_new if owner in existing] or existing
+    # Without --base, a single upgraded workload gets a full report, even beside new workloads.
+    has_single_subject = change.base is None and len(upgraded) == 1
+    chosen = upgraded if has_single_subject else (changed_or_new or existing)
     if len(chosen) > 1 and selection.edit is not None:
         raise UsageError(
             "which-workload",
@@ -197,13 +232,37 @@ def _choose_workloads(
     return chosen
 
 
-def _refusals(plan: ApplyPlan, selection: SelectedWorkload, setup: Setup) -> Iterator[str]:
-    named = None if selection.stored is None else ObjectName.of(selection.stored)
+def _error_for_nothing_to_upgrade(change: ManifestChange, *, has_rollouts: bool) -> KschedxError:
+    """Return the error for manifests that have no workloads with rollouts, or only new ones."""
+    custom_resources = UncheckedInput.of(change).custom_resources
+    names = [f"{resource.kind.lower()}/{resource.name}" for resource in custom_resources]
+    if names and not has_rollouts:
+        return KschedxError(
+            "no-such-workload",
+            f"--to: kschedx does not know the fields of {join_names(names)}",
+            hint=(
+                "if it has pods, name the change: "
+                f"kschedx simulate-upgrade {names[0]} --requests cpu=2"
+            ),
+        )
+    return KschedxError(
+        "no-such-workload",
+        f"--to: the cluster contains no {ROLLABLE_KINDS} of this manifest",
+        hint="kschedx check FILE checks new workloads",
+    )
+
+
+def _describe_refusals(plan: ApplyPlan, selection: SelectedWorkload, setup: Setup) -> Iterator[str]:
+    """Yield a message for each field that the API server would reject.
+
+    If a workload is selected, the fields of other objects are left out.
+    """
+    selected_name = None if selection.stored is None else ObjectName.of(selection.stored)
     is_refused = any(target.refused for target in plan.targets)
     control_plane = control_plane_of(setup, plan.before) if is_refused else None
-    invalid = ((name, refused, None) for name, refused in invalid_fields(plan))
-    for name, refused, fix in (*refusals_with_fixes(plan, control_plane), *invalid):
-        if named in (None, name):
+    invalid_without_fix = ((name, refused, None) for name, refused in invalid_fields(plan))
+    for name, refused, fix in (*refusals_with_fixes(plan, control_plane), *invalid_without_fix):
+        if selected_name in (None, name):
             yield f"{name}: {refusal_message(refused, fix)}"
 
 
@@ -214,43 +273,50 @@ def _simulate_plan(
     setup: Setup,
     options: UpgradeOptions,
 ) -> Answer:
+    """Simulate the rollouts of all workloads that the plan changes, and report on the `chosen`."""
     cluster = apply_non_workloads(plan, setup.server)
-    written = {target.owner for target in _changed_workloads(plan)}.union(chosen)
-    also = {
-        t.owner: item
-        for t in plan.targets
-        if t.owner in written and (item := t.rollable) is not None
-    }
-    items = [also[owner] for owner in chosen]
+    applied_owners = {target.owner for target in _changed_workloads(plan)}.union(chosen)
+    applied: dict[Owner, Rollable] = {}
+    for target in plan.targets:
+        if target.owner in applied_owners and (workload := target.rollable) is not None:
+            applied[target.owner] = workload
+    reported = [applied[owner] for owner in chosen]
     if selection.edit is not None:
-        items = [selection.edit(items[0])]
-        also[chosen[0]] = items[0]
+        reported = [selection.edit(reported[0])]
+        applied[chosen[0]] = reported[0]
+
+    # A dip is the lower number of replicas that an apply leaves, until an autoscaler raises it.
+    dips: dict[Owner, int] = {}
+    for target in plan.targets:
+        dip = target.dip
+        if dip is not None and target.owner in applied and dip < applied[target.owner].replicas:
+            dips[target.owner] = dip
     options = replace(
         options,
-        also=tuple(also.values()),
+        also=tuple(applied.values()),
         before=plan.before,
         writes=plan.writes,
         autoscaled=[target for target in plan.targets if target.scaling],
-        dips={
-            t.owner: t.dip
-            for t in plan.targets
-            if t.dip is not None and t.owner in also and t.dip < also[t.owner].replicas
-        },
+        dips=dips,
         rows=(
-            *_scaling_rows(plan, items),
+            *_scaling_rows(plan, reported),
             *(Row(Label.NOTE, note) for note in plan.notes()),
             *(Row(Label.UNSURE, limit) for limit in plan.limits()),
         ),
-        assumptions=(_ONE_OFF,) if _one_off_objects(plan) else (),
+        assumptions=(_ONE_OFF_ASSUMPTION,) if _one_off_objects(plan) else (),
     )
-    if len(items) == 1:
-        return simulate_upgrade(cluster, items, setup, options)
-    return simulate_together(cluster, items, setup, options)
+    if len(reported) == 1:
+        return simulate_upgrade(cluster, reported, setup, options)
+    return simulate_together(cluster, reported, setup, options)
 
 
 def _scaling_rows(plan: ApplyPlan, simulated: Sequence[Rollable]) -> Iterator[Row]:
-    """Yield rows for each workload whose replicas drop, or are not those of its manifest."""
-    sizes = {Owner.of(item): item.replicas for item in simulated}
+    """Yield the lines of the answer on workloads whose replicas an autoscaler manages.
+
+    They say if the apply takes replicas away, and how to prevent that. They also say if the
+    simulation uses the autoscaler's number of replicas, and not that of the manifest.
+    """
+    simulated_replicas = {Owner.of(item): item.replicas for item in simulated}
     for target in plan.targets:
         if (scaling := target.scaling) is None:
             continue
@@ -262,16 +328,17 @@ def _scaling_rows(plan: ApplyPlan, simulated: Sequence[Rollable]) -> Iterator[Ro
             step = step_against_reset(scaling.reset)
             yield Row(Label.FIX, Fix.of(Candidate.of_manual_step(step)).action_as_clause)
             yield from (Row(Label.FIX, row.text) for row in step.notes)
-        if sizes.get(target.owner) == scaling.final != scaling.applied:
+        uses_autoscaled_replicas = simulated_replicas.get(target.owner) == scaling.final
+        if uses_autoscaled_replicas and scaling.final != scaling.applied:
             yield Row(Label.NOTE, scaling.tested_with(str(target.shown)), is_detail=scaling.drops)
 
 
-def _outcomes(answer: Answer) -> dict[ObjectName, RolloutOutcome]:
+def _outcome_by_workload(answer: Answer) -> dict[ObjectName, RolloutOutcome]:
     rollouts = answer.rollouts if isinstance(answer, RolloutList) else (answer,)
     return {rollout.workload: rollout.outcome for rollout in rollouts}
 
 
-def _differences(
+def _find_uncertain_rollouts(
     keeping: Answer, removing: Answer, refused: str
 ) -> Iterator[tuple[ObjectName, Summary]]:
     """Yield (workload, reason) for each workload whose rollout result is uncertain.
@@ -280,53 +347,64 @@ def _differences(
     remove it. `keeping` and `removing` are the simulation results for these two cases. `refused` is
     the reason why the API server may reject the apply; it is empty if there is none.
     """
-    others = _outcomes(removing)
-    for name, outcome in _outcomes(keeping).items():
+    outcomes_if_removed = _outcome_by_workload(removing)
+    for name, outcome in _outcome_by_workload(keeping).items():
         if refused:
             yield name, Summary("the API server may refuse it", (Row(Label.WHY, refused),))
-        elif outcome.stops != others[name].stops:
-            what = "keeps" if outcome.stops else "drops"
-            cause = f"it may get stuck if the cluster {what} what the manifests leave out"
+        elif outcome.stops != outcomes_if_removed[name].stops:
+            verb = "keeps" if outcome.stops else "drops"
+            cause = f"it may get stuck if the cluster {verb} what the manifests leave out"
             yield name, Summary(cause)
 
 
 def _mark_not_checked(answer: Answer, reasons: Mapping[ObjectName, Summary]) -> Answer:
     """Return the answer with the outcome "not checked" for each workload in `reasons`."""
-    unknown = RolloutOutcome.NOT_CHECKED
     if isinstance(answer, RolloutList):
-        rollouts = (
-            RolloutSummary(
-                each.workload,
-                unknown,
-                proved=False,
-                reason=_in_full(why),
-                cause=why.cause,
-                assessment=_undecided(each.assessment, why),
-            )
-            if (why := reasons.get(each.workload)) is not None
-            else each
-            for each in answer.rollouts
-        )
-        rows = in_label_order(
-            (*(row for why in reasons.values() for row in why.rows), *answer.rows)
-        )
-        return replace(answer, rollouts=tuple(rollouts), rows=rows)
-    if (why := reasons.get(answer.workload)) is None:
+        return _mark_list_not_checked(answer, reasons)
+    why = reasons.get(answer.workload)
+    if why is None:
         return answer
-    assessment = _undecided(answer.assessment, why)
-    kept = (row for row in answer.rows if is_warning(row))
+    assessment = _make_uncertain(answer.assessment, why)
+    warnings = (row for row in answer.rows if is_warning(row))
     return replace(
         answer,
-        outcome=unknown,
-        worst=replace(answer.worst, outcome=unknown, reason=_in_full(why)),
+        outcome=RolloutOutcome.NOT_CHECKED,
+        worst=replace(
+            answer.worst, outcome=RolloutOutcome.NOT_CHECKED, reason=_format_as_paragraph(why)
+        ),
         cause=why.cause,
         symptom="",
         assessment=assessment,
-        rows=in_label_order((*assessment.rows(), *kept)),
+        rows=in_label_order((*assessment.rows(), *warnings)),
         outlook="",
         key_events=(),
     )
 
 
-def _in_full(why: Summary) -> str:
+def _mark_list_not_checked(
+    answer: RolloutList, reasons: Mapping[ObjectName, Summary]
+) -> RolloutList:
+    rollouts = []
+    for rollout in answer.rollouts:
+        why = reasons.get(rollout.workload)
+        if why is None:
+            rollouts.append(rollout)
+            continue
+        rollouts.append(
+            RolloutSummary(
+                rollout.workload,
+                RolloutOutcome.NOT_CHECKED,
+                proved=False,
+                reason=_format_as_paragraph(why),
+                cause=why.cause,
+                assessment=_make_uncertain(rollout.assessment, why),
+            )
+        )
+    reason_rows = (row for reason in reasons.values() for row in reason.rows)
+    rows = in_label_order((*reason_rows, *answer.rows))
+    return replace(answer, rollouts=tuple(rollouts), rows=rows)
+
+
+def _format_as_paragraph(why: Summary) -> str:
+    """Return the cause and the rows of a reason as one paragraph."""
     return " ".join((f"{why.cause}.", *(as_sentence(row.text) for row in why.rows)))

@@ -9,12 +9,8 @@ from typing import Final
 
 from kschedx.base.record import replace
 from kschedx.base.words import format_count
-from kschedx.changes.deploy.manifests.plan import (
-    ManifestChange,
-    plan_apply,
-    plan_without_writes,
-    without_pods_of,
-)
+from kschedx.changes.deploy.manifests.plan import ManifestChange, without_pods_of
+from kschedx.changes.deploy.manifests.planning import plan_apply, plan_without_writes
 from kschedx.changes.deploy.manifests.simulated import ManifestApply
 from kschedx.changes.verdicts.risk import RiskTopic
 from kschedx.findings.findings import Finding

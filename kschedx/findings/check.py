@@ -7,11 +7,8 @@ from typing import Any, Final
 from kschedx.advice.problems.change_fixes import ChangeFixes
 from kschedx.advice.problems.origin_search import OriginSearch
 from kschedx.base.record import replace
-from kschedx.changes.deploy.manifests.plan import (
-    ApplyPlan,
-    ManifestChange,
-    plan_apply,
-)
+from kschedx.changes.deploy.manifests.plan import ApplyPlan, ManifestChange
+from kschedx.changes.deploy.manifests.planning import plan_apply
 from kschedx.changes.deploy.manifests.removals import UnknownRemovals
 from kschedx.changes.deploy.manifests.simulated import ManifestApply, SimulatedApply
 from kschedx.changes.deploy.target import CHANGED, Target, workloads_of

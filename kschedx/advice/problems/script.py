@@ -27,7 +27,8 @@ from kschedx.advice.remedies.manifest_steps import steps_for
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
-from kschedx.changes.deploy.manifests.plan import ManifestChange, plan_apply
+from kschedx.changes.deploy.manifests.plan import ManifestChange
+from kschedx.changes.deploy.manifests.planning import plan_apply
 from kschedx.changes.deploy.simulated import SimulatedScript
 from kschedx.changes.detection.assess import assess
 from kschedx.changes.detection.detectors.namespaces import is_namespace_loss

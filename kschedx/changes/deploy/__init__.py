@@ -1,1 +1,7 @@
-"""Turns the commands of a tool into ordered requests and waits, and simulates them. None is run."""
+"""Simulates the deployment of a change: a script of kubectl and Helm commands, or manifests.
+
+Each command becomes a sequence of requests to a simulated API server, and of waits. No command is
+carried out in the real cluster. `shell`, `kubectl` and `helm` parse a script into the classes of
+`commands.py`, and `steps.py` simulates those commands. `manifests` does the same job for plain
+manifests, and `operated` for the custom resources of operators. Start with `commands.py`.
+"""

@@ -1,4 +1,10 @@
-"""Accounts for each field that a write changes: what is assumed of it, and what is in doubt."""
+"""Finds the parts of a write or a deletion whose effect on pods kschedx cannot simulate.
+
+A change must not be called safe only because kschedx ignores a part of it. So each changed field
+gets a `Treatment`: it is simulated, has no effect, is assumed to work, or has an unknown effect. An
+unknown effect, such as that of a new finalizer or webhook, becomes a `Doubt`, which the answer
+shows as something that was not checked.
+"""
 
 from collections.abc import Iterator, Sequence
 from typing import Any, Final
@@ -28,29 +34,39 @@ from kschedx.replay.apiserver.named import Named
 from kschedx.replay.apiserver.validation import as_invalid
 from kschedx.replay.apiserver.write import Write, schema_in
 
-_OF_ROLE: Final = {
+_DEFAULT_TREATMENT_BY_ROLE: Final = {
     KindRole.SIMULATED: Treatment.SIMULATED,
     KindRole.MAY_CHANGE_PODS: Treatment.UNKNOWN,
 }
-"""The treatment of the fields that no table lists. For any other role, they are assumed."""
-_OF_DELETION: Final = {
+"""By the role of a kind, the treatment of the fields that `treatments.FIELDS` does not list.
+
+For any other role, such fields are assumed to work.
+"""
+_DELETION_DOUBT_BY_ROLE: Final = {
     KindRole.ROUTES: (DoubtCode.TRAFFIC, "its traffic"),
     KindRole.GIVES_RIGHTS: (DoubtCode.RIGHTS, "what needs its rights"),
 }
-_OF_TOOLS: Final = ("meta.helm.sh/", "helm.sh/", "argocd.argoproj.io/", "checksum/")
-_READ_BY_ADMISSION: Final = ("Namespace", "ServiceAccount")
+"""By the role of a deleted object, the code of the doubt and what is not simulated."""
+_TOOL_ANNOTATIONS: Final = ("meta.helm.sh/", "helm.sh/", "argocd.argoproj.io/", "checksum/")
+"""The prefixes of the annotations that deploy tools and charts use for their own bookkeeping."""
+_KINDS_READ_BY_ADMISSION: Final = ("Namespace", "ServiceAccount")
 """The kinds whose annotations, such as enforce-mountable-secrets, can refuse or change pods."""
-_ORDERS_TO_KUBERNETES: Final = (
+_FORMER_FIELD_ANNOTATIONS: Final = (
     "deprecated.deployment.rollback.to",
     "scheduler.alpha.kubernetes.io/tolerations",
 )
 """Former fields, which a controller or the API server still reads from annotations."""
-_REMARKS: Final = ("app.kubernetes.io/", "kubectl.kubernetes.io/", "kubernetes.io/description")
+_DESCRIPTIVE_ANNOTATIONS: Final = (
+    "app.kubernetes.io/",
+    "kubectl.kubernetes.io/",
+    "kubernetes.io/description",
+)
+"""The prefixes of the annotations under kubernetes.io that only describe an object."""
 _HARMLESS_FINALIZERS: Final = ("kubernetes.io/", "service.kubernetes.io/", "foregroundDeletion")
 
 
 class WriteAccount(Record, dict=True):
-    """The changed fields of one write that is no deletion, by their treatments."""
+    """Sorts the changed fields of one write by their treatments. The write is not a deletion."""
 
     write: Write
     cluster: Snapshot
@@ -60,70 +76,90 @@ class WriteAccount(Record, dict=True):
         return role_of_write(self.write, self.cluster)
 
     def with_treatment(self, treatment: Treatment) -> list[FieldChange]:
-        return [each for each, its in self._treated if its is treatment]
+        """Return the changed fields that get this treatment."""
+        return [change for change, actual in self._changes_and_treatments if actual is treatment]
 
     def doubts(self) -> Iterator[Doubt]:
-        """Yield one doubt for an object that may make or refuse pods, or for its unknown fields."""
+        """Yield one doubt if the effect of any changed field is unknown.
+
+        For an object that may create or refuse pods, such as a webhook, the doubt is about the
+        whole object. For any other object, it names the fields.
+        """
         name = self.write.name
-        unknown = self.with_treatment(Treatment.UNKNOWN)
-        if self.role is KindRole.MAY_CHANGE_PODS and unknown:
+        unknown_changes = self.with_treatment(Treatment.UNKNOWN)
+        if self.role is KindRole.MAY_CHANGE_PODS and unknown_changes:
             yield Doubt(
                 f"what {short_name(name)} does to pods is not simulated",
-                code=_code_of_kind(name),
+                code=_doubt_code_for(name),
                 objects=(name,),
             )
-        elif fields := list(dict.fromkeys(_unknown_field(each) for each in unknown)):
+        elif unknown_changes:
+            fields = list(dict.fromkeys(_describe_field(change) for change in unknown_changes))
             message = (
                 f"the effect of {join_few_names(fields)} in {short_name(name)} is not simulated"
             )
             yield Doubt(message, is_about_outcome=False, code=DoubtCode.FIELD, objects=(name,))
 
     @cached_property
-    def _treated(self) -> Sequence[tuple[FieldChange, Treatment]]:
-        return [(each, self._treatment(each)) for each in self.write.changes]
+    def _changes_and_treatments(self) -> Sequence[tuple[FieldChange, Treatment]]:
+        return [(change, self._treatment_of(change)) for change in self.write.changes]
 
-    def _treatment(self, change: FieldChange) -> Treatment:
-        of_kind = _OF_ROLE.get(self.role, Treatment.ASSUMED)
-        if change.path[-1] in _ORDERS_TO_KUBERNETES and change.new:
+    def _treatment_of(self, change: FieldChange) -> Treatment:
+        default = _DEFAULT_TREATMENT_BY_ROLE.get(self.role, Treatment.ASSUMED)
+        if change.path[-1] in _FORMER_FIELD_ANNOTATIONS and change.new:
             return Treatment.UNKNOWN
         if change.path[:2] == ("metadata", "annotations"):
-            return self._of_annotation(change.path[-1])
-        found = treatment_at(self._schema, change.path, of_kind)
+            return self._treatment_of_annotation(change.path[-1])
+        treatment = treatment_at(self._schema, change.path, default)
         is_set = change.new and not _has_only_harmless_finalizers(change)
-        is_taken_back = (
-            found is Treatment.UNKNOWN and of_kind is not Treatment.UNKNOWN and not is_set
-        )
-        return Treatment.INERT if is_taken_back else found
+        # In a kind that kschedx understands, such a field is a doubt only if the write sets it.
+        if treatment is Treatment.UNKNOWN and default is not Treatment.UNKNOWN and not is_set:
+            return Treatment.INERT
+        return treatment
 
     @cached_property
     def _schema(self) -> Schema:
         named = self.write.named
-        return named.schema if named and not self.write.after else schema_in(self.write.after or {})
+        if named and not self.write.after:
+            return named.schema
+        return schema_in(self.write.after or {})
 
-    def _of_annotation(self, key: str) -> Treatment:
-        """Annotations configure a route. An operator takes orders in its own domain."""
-        if self.role is KindRole.ROUTES and not key.startswith(_OF_TOOLS):
+    def _treatment_of_annotation(self, key: str) -> Treatment:
+        """Return the treatment of a changed annotation. Most annotations have no effect."""
+        # Ingress controllers and load balancers are configured through annotations.
+        if self.role is KindRole.ROUTES and not key.startswith(_TOOL_ANNOTATIONS):
             return Treatment.ASSUMED
+
         domain, slash, _ = key.partition("/")
-        is_of_kubernetes = f".{domain}".endswith(".kubernetes.io") and not key.startswith(_REMARKS)
-        if is_of_kubernetes and self.write.name.kind in _READ_BY_ADMISSION:
+        is_of_kubernetes = f".{domain}".endswith(".kubernetes.io") and not key.startswith(
+            _DESCRIPTIVE_ANNOTATIONS
+        )
+        if is_of_kubernetes and self.write.name.kind in _KINDS_READ_BY_ADMISSION:
             return Treatment.UNKNOWN
+
+        # An operator takes instructions from annotations in the domain of its own API group, such
+        # as "strimzi.io/..." on a resource of the group kafka.strimzi.io.
         group = self.write.named.group if self.write.named else ""
-        has_pods = self.role in (KindRole.DEFERRED, KindRole.MAY_CHANGE_PODS)
-        is_order = slash and "k8s.io" not in domain and f".{group}".endswith(f".{domain}")
-        is_read = self.role is KindRole.DEFERRED and (self.write.old is None or key in ANNOTATIONS)
-        return Treatment.UNKNOWN if has_pods and is_order and not is_read else Treatment.INERT
+        may_affect_pods = self.role in (KindRole.DEFERRED, KindRole.MAY_CHANGE_PODS)
+        is_instruction = slash and "k8s.io" not in domain and f".{group}".endswith(f".{domain}")
+        is_simulated = self.role is KindRole.DEFERRED and (
+            self.write.old is None or key in ANNOTATIONS
+        )
+        if may_affect_pods and is_instruction and not is_simulated:
+            return Treatment.UNKNOWN
+        return Treatment.INERT
 
 
 def _has_only_harmless_finalizers(change: FieldChange) -> bool:
+    """Return whether the field is `finalizers`, and gains none but those of Kubernetes itself."""
     if change.path[-1] != "finalizers" or not isinstance(change.new, list):
         return False
-    added = (str(each) for each in change.new if each not in (change.old or ()))
-    return all(each.startswith(_HARMLESS_FINALIZERS) for each in added)
+    added = (str(finalizer) for finalizer in change.new if finalizer not in (change.old or ()))
+    return all(finalizer.startswith(_HARMLESS_FINALIZERS) for finalizer in added)
 
 
-def _unknown_field(change: FieldChange) -> str:
-    """Return the name of a field of metadata, such as "ownerReferences", or else its path."""
+def _describe_field(change: FieldChange) -> str:
+    """Return a changed field as a message names it, such as "ownerReferences" or "spec.podCIDR"."""
     if change.path[-2:-1] == ("annotations",):
         return f"the annotation {change.path[-1]}"
     return change.path[1] if change.path[0] == "metadata" else format_path(change.path)
@@ -135,46 +171,56 @@ def short_name(name: ObjectName) -> ObjectName:
 
 
 def deletion_doubts(write: Write, cluster: Snapshot) -> Iterator[Doubt]:
-    """Yield a doubt if pods or their users may depend on an object that no simulation holds."""
+    """Yield a doubt if pods or their clients may depend on a deleted object.
+
+    `write` is the deletion of an object that the simulation does not track, such as an Ingress.
+    """
     role = role_of_write(write, cluster)
     name = write.name
-    which = short_name(name) if name.name else f"{short_name(name).kind} objects"
+    deleted = short_name(name) if name.name else f"{short_name(name).kind} objects"
     if role is KindRole.MAY_CHANGE_PODS:
-        message = f"what the deletion of {which} does to pods is not simulated"
-        yield Doubt(message, code=_code_of_kind(name), objects=(name,))
+        message = f"what the deletion of {deleted} does to pods is not simulated"
+        yield Doubt(message, code=_doubt_code_for(name), objects=(name,))
     elif role is KindRole.OTHER and _may_own_objects(write):
-        message = f"the change deletes {which}, and what goes with it is not simulated"
-        yield Doubt(message, is_about_outcome=False, code=_code_of_kind(name), objects=(name,))
-    elif role in _OF_DELETION:
-        code, what = _OF_DELETION[role]
-        message = f"the change deletes {which}, and {what} is not simulated"
+        message = f"the change deletes {deleted}, and what goes with it is not simulated"
+        yield Doubt(message, is_about_outcome=False, code=_doubt_code_for(name), objects=(name,))
+    elif role in _DELETION_DOUBT_BY_ROLE:
+        code, affected = _DELETION_DOUBT_BY_ROLE[role]
+        message = f"the change deletes {deleted}, and {affected} is not simulated"
         yield Doubt(message, is_about_outcome=False, code=code, objects=(name,))
 
 
 def _may_own_objects(write: Write) -> bool:
-    """Return whether a custom resource makes a Secret, or is not known to make nothing."""
+    """Return whether the object is a custom resource that may own others, such as a Secret.
+
+    Only the custom kinds that are listed with the purpose `RUNS_NO_PODS` are taken to own nothing.
+    """
     kind, _, group = write.name.kind.partition(".")
     return bool(group) and purpose_of(group, kind) is not ResourcePurpose.RUNS_NO_PODS
 
 
-def _code_of_kind(name: ObjectName) -> DoubtCode:
+def _doubt_code_for(name: ObjectName) -> DoubtCode:
     is_custom = "." in name.kind or (name.kind in BY_NAME and BY_NAME[name.kind].custom)
     return DoubtCode.CUSTOM_RESOURCE if is_custom else DoubtCode.POLICY
 
 
 def unread_edit(named: Named, verb: str, patch: Any, keys: Sequence[str]) -> Write:
-    """Return the write of a label, an annotation or a patch to an object that was not read."""
+    """Return the write for a kubectl command that edits an object which kschedx has not read.
+
+    Without the old object, the write can only list the fields that the command touches. `patch` is
+    the body of `kubectl patch`, and `keys` are those of `kubectl label` or `kubectl annotate`.
+    """
     problems: tuple[InvalidField, ...] = ()
-    if isinstance(patch, dict):
+    if isinstance(patch, dict):  # a merge patch
         changes = differences(None, patch, named.schema) or (FieldChange(("spec",), None, ""),)
         problems = tuple(map(as_invalid, SchemaCheck(patch, named.schema).wrong))
-    elif isinstance(patch, list):
-        paths = (str(value_at(each, "path")).strip("/").split("/") for each in patch)
+    elif isinstance(patch, list):  # a JSON patch
+        paths = (str(value_at(operation, "path")).strip("/").split("/") for operation in patch)
         changes = tuple(FieldChange(tuple(path), None, new=True) for path in paths)
     elif verb in ("label", "annotate"):
         field = "labels" if verb == "label" else "annotations"
         changes = tuple(FieldChange(("metadata", field, key), None, new=True) for key in keys)
-    else:
+    else:  # a verb such as `scale`
         changes = (FieldChange(("spec",), None, new=True),)
     return Write(None, None, named, compare=lambda: changes, problems=problems)
 
@@ -188,7 +234,10 @@ def made_secrets(write: Write) -> Iterator[ObjectName]:
 
 
 def may_make_objects(write: Write) -> bool:
-    """Return whether a written object may lead to ConfigMaps or Secrets that no table tells of."""
+    """Return whether a written object may create ConfigMaps or Secrets that kschedx cannot name.
+
+    That is so for a Job, and for a custom resource whose purpose is not known.
+    """
     kind, _, group = write.name.kind.partition(".")
     is_custom = write.named is not None and "." in write.named.group.removesuffix(".k8s.io")
     is_job = isinstance(write.new, Workload) and write.new.runs_to_completion

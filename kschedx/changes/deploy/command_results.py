@@ -1,4 +1,10 @@
-"""CommandResult: how one command of a simulated script ends, and what that means for the others."""
+"""How one command of a simulated script has ended, in the context of the whole script.
+
+The answer of `kschedx try` needs facts such as "kubectl diff stops the script before line 4", or
+why a `kubectl wait` never returns. A command can have several parts: `helm upgrade` writes, waits
+and may roll back. Each part has its own result here, and `end.whole` is the command that the part
+belongs to.
+"""
 
 from collections.abc import Iterator
 from itertools import dropwhile
@@ -18,10 +24,11 @@ from kschedx.model.cluster.references import ObjectName
 
 
 class CommandResult(Record):
-    """One command that a script has carried out."""
+    """The result of one command, or of one part of a command, that a script has carried out."""
 
     run: SimulatedScript
     position: int
+    """The index of this result in `run.ends`."""
 
     @property
     def end(self) -> CommandEnd:
@@ -29,7 +36,7 @@ class CommandResult(Record):
 
     @property
     def line(self) -> int:
-        """The line of the command; 0 if the script has no other."""
+        """The line number of the command; 0 if all commands of the script are on one line."""
         return self.end.command.line if self.run.has_lines else 0
 
     @property
@@ -38,29 +45,39 @@ class CommandResult(Record):
 
     @property
     def prunes(self) -> bool:
+        """Whether this part deletes the objects that the applied manifests no longer have."""
         return isinstance(self.end.command, DeleteObjects) and self.end.command.follows_apply
 
     @property
     def is_last_write(self) -> bool:
         """Whether no later part of the same command writes, as the rollback of Helm does."""
-        later = self.run.ends[self.position + 1 :]
-        return not any(end.writes for end in later if end.whole is self.end.whole)
+        later_ends = self.run.ends[self.position + 1 :]
+        return not any(end.writes for end in later_ends if end.whole is self.end.whole)
 
     @property
     def interruption(self) -> str:
-        """A clause on the next change, if this command only reads and keeps it from running."""
+        """A clause that says that this read-only command stops the script before its next change.
+
+        An example is a `kubectl diff` that fails under `set -e`. The clause is empty if the command
+        ends normally, if no change follows it, or if that change is carried out anyway.
+        """
         end = self.end
-        run = self.run
-        later = dropwhile(lambda command: command is not end.whole, run.commands)
-        changes = (command for command in later if command.may_change)
-        change = next(changes, None) if end.request.interruption else None
-        if change is None or any(other.whole is change for other in run.ends):
+        if not end.request.interruption:
+            return ""
+        remaining = dropwhile(lambda command: command is not end.whole, self.run.commands)
+        next_change = next((command for command in remaining if command.may_change), None)
+        if next_change is None or any(other.whole is next_change for other in self.run.ends):
             return ""
         verb = certainty_verb(is_certain=not end.request.may_interrupt)
-        return f"{end.command.name} {verb} stop the script before line {change.line}"
+        return f"{end.command.name} {verb} stop the script before line {next_change.line}"
 
     def endless_wait(self) -> tuple[ObjectName | None, Summary] | None:
-        """Return the workload that it waits for in vain, and why, unless its rollout is stuck."""
+        """Return the workload that the command waits for in vain, and why the wait does not end.
+
+        The workload is None if the command waits for another kind of object, such as a claim.
+        Return None if there is no such wait, if the simulation is inconclusive, or if the cause is
+        a stuck rollout, which is reported as such.
+        """
         run = self.run
         awaited = self.end.awaited
         if awaited is None or run.world.not_checked:
@@ -70,15 +87,19 @@ class CommandResult(Record):
             owner = Owner.of(awaited)
         if owner in run.rollouts and not run.rollouts[owner].succeeds:
             return None
-        then = run.until(lambda other: other.command == self.end.command)
-        why = why_in_vain(awaited, then.result.simulation, run.scenario.control_plane)
-        return ObjectName(*owner) if isinstance(awaited, Pod | Workload) else None, why
+        # Later commands may change the cluster, so look at the state right after this command.
+        run_so_far = run.until(lambda end: end.command == self.end.command)
+        why = why_in_vain(awaited, run_so_far.result.simulation, run.scenario.control_plane)
+        workload = ObjectName(*owner) if isinstance(awaited, Pod | Workload) else None
+        return workload, why
 
 
 def flow_of(run: SimulatedScript) -> Iterator[str]:
-    """Yield what bash does after a command has failed."""
-    failed = (end for end in run.ends if end.fails and not end.request.interruption)
-    if any(end.whole is not run.ends[-1].whole for end in failed):
+    """Yield sentences on whether the script goes on after a failure, and how much it skips."""
+    failed_ends = (end for end in run.ends if end.fails and not end.request.interruption)
+    if any(end.whole is not run.ends[-1].whole for end in failed_ends):
         yield "The script goes on after a command has failed."
-    if left := len(run.commands) - len({id(end.whole) for end in run.ends}):
-        yield f"{format_count(left, 'command')} {inflect(left, 'is', 'are')} not reached."
+    # The parts of one command have the same `whole`, and count once.
+    reached = len({id(end.whole) for end in run.ends})
+    if unreached := len(run.commands) - reached:
+        yield f"{format_count(unreached, 'command')} {inflect(unreached, 'is', 'are')} not reached."

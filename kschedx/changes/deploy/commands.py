@@ -1,4 +1,14 @@
-"""The commands of a script, and what each writes to the API server."""
+"""The commands of a script, and the requests that each sends to the simulated API server.
+
+`kschedx try` parses a line such as `kubectl scale deploy/web --replicas=5` into a `Command`. Its
+`send` method makes the writes in a `ScriptServer`, and returns them as a `Request`, together with
+the server's refusals and with doubts, which are the things that could not be checked. How
+controllers then react, and any waiting, is simulated in `steps.py`.
+
+A command handles an object in one of two ways. The simulation tracks kinds such as Deployments and
+Nodes, which are looked up and changed. Of other kinds, such as Secrets and Ingresses, usually
+nothing was read, so the command only notes what its write may mean for pods.
+"""
 
 from collections.abc import Callable, Iterator, Sequence
 
@@ -31,23 +41,25 @@ from kschedx.replay.apiserver.write import Write
 
 
 class Progress(Record):
-    """What a command can ask between its parts."""
+    """The state of the script, which a command with several parts can query between them."""
 
     server: Callable[[], ScriptServer]
+    """A function that returns the API server, with the cluster as it is now."""
     has_failed: Callable[[], bool]
-    """Whether the last part has failed."""
+    """A function that returns whether the last part has failed."""
 
 
 class Command(Record, kw_only=True):
-    """A command of a script. This base class only finds the objects that it names."""
+    """A command of a script. This base class only looks up the objects that the command names."""
 
     line: int
     verb: str
     selection: Selection = Selection((), "")
     without_effect: str = ""
-    """Why it changes nothing in any cluster, such as "it only reads"; else empty."""
+    """Why the command changes nothing in any cluster, such as "it only reads"; else empty."""
     program: str = "kubectl"
     defaults: DefaultFlags = DefaultFlags()
+    """The flags that the user's kuberc adds to the command."""
 
     @property
     def name(self) -> str:
@@ -56,94 +68,121 @@ class Command(Record, kw_only=True):
 
     @property
     def may_change(self) -> bool:
+        """Whether the command may write or delete objects."""
         return False
 
     @property
     def defers(self) -> bool:
-        """Whether it may write an operator's resource, whose pods are simulated afterwards."""
+        """Whether the command's writes to the custom resources of known operators are simulated.
+
+        The pods of such a resource are simulated after the script.
+        """
         return False
 
     def parts(self, progress: Progress) -> Iterator["Command"]:
-        """Yield the steps of the command. Each is carried out before the next is asked for."""
+        """Yield the steps of the command, such as the hooks, writes and waits of `helm upgrade`.
+
+        The caller carries out each step before it asks for the next.
+        """
         yield self
 
     def send(self, server: ScriptServer) -> Request:
-        """Make the command's changes in the server, and return them."""
+        """Make the command's changes in the server, and return them with the server's refusals."""
         request = Request()
-        sent = [
-            named
-            for named in self.selection.named
-            if not (self.may_change and server.leaves_out(self._placed(named, server).address))
-        ]
-        for named in sent:
+        to_send = [named for named in self.selection.named if not self._is_left_out(named, server)]
+        for named in to_send:
             try:
-                self._send_any(named, server, request)
+                self._send_object(named, server, request)
             except RefusedError as error:
-                self._refuse(named, error, server, request)
+                self._record_refusal(named, error, server, request)
             except UndecidedError as error:
                 request.doubts.append(error.doubt)
-        if sent and request == Request():
+        # A request that is still empty means that the selectors have matched no object.
+        if to_send and request == Request():
             self._if_none_matches(server, request)
         return request
 
-    def _refuse(
+    def _is_left_out(self, named: Named, server: ScriptServer) -> bool:
+        """Return whether the fix that is being tested omits the change of this object."""
+        return self.may_change and server.leaves_out(self._with_namespace(named, server).address)
+
+    def _record_refusal(
         self, named: Named, error: RefusedError, server: ScriptServer, request: Request
     ) -> None:
-        """Record a refusal. An object of a kind that the input lacks may well exist."""
+        """Add a refusal to the request, or only a doubt if a missing object may in fact exist."""
         kind = named.kind
+        is_missing = error.code == "no-such-object" and not isinstance(error, NoNamespaceError)
+        # If the input lacks the whole kind, the real cluster may well have the object.
         if (
-            error.code == "no-such-object"
-            and not isinstance(error, NoNamespaceError)
+            is_missing
             and isinstance(kind, Kind)
             and not (server.first.read(kind.type) or server.has_read(kind.type))
         ):
-            request.doubts.append(_not_read(kind, server).doubt)
+            request.doubts.append(_kind_not_read_error(kind, server).doubt)
             request.not_in_input.append(error)
         else:
             request.refusals.append(error)
 
-    def _send_any(self, named: Named, server: ScriptServer, request: Request) -> None:
+    def _send_object(self, named: Named, server: ScriptServer, request: Request) -> None:
+        """Carry out the command for one of its objects, whether or not the kind is tracked."""
         kind = named.kind
-        role = self._role(named, server)
+        role = self._note_and_get_role(named, server)
         if role is KindRole.SIMULATED and isinstance(kind, Kind):
-            self._send(named, kind, server, request)
+            self._send_tracked(named, kind, server, request)
             return
-        self._send_unread(named, role, server, request)
+        self._send_untracked(named, role, server, request)
         if self.may_change:
-            server.known.forget(self._placed(named, server).address)
+            # Whatever the server knew of the object's fields is out of date now.
+            server.known.forget(self._with_namespace(named, server).address)
 
-    def _role(self, named: Named, server: ScriptServer) -> KindRole:
-        """Return what the simulation makes of an object. Raises UndecidedError."""
+    def _note_and_get_role(self, named: Named, server: ScriptServer) -> KindRole:
+        """Return how the simulation handles an object, and note in the server that it is written.
+
+        Raises UndecidedError if the kind would be simulated, but could not be read.
+        """
         kind = named.kind
         role = role_of(named.kind, named.name)
         if self.may_change:
             server.written.add((kind.name, named.name))
+            # Later dry runs on the real server must know that it has not seen this change.
             if named.manifest is None or isinstance(self, DeleteObjects):
-                server.touched.add(self._placed(named, server).address)
+                server.touched.add(self._with_namespace(named, server).address)
             if isinstance(self, DeleteObjects):
-                server.deleted |= {self._placed(named, server).address}
+                server.deleted |= {self._with_namespace(named, server).address}
+
         if isinstance(kind, OtherKind):
             return role
+        # If the input has no ServiceAccounts, only their existence is followed, as for Secrets.
         if kind.type is ServiceAccount and not server.has_read(ServiceAccount):
             return KindRole.REFERRED_TO
-        if kind.type is Service and server.has_read(Service):  # the scheduler spreads by them
+        # By default, the scheduler spreads the pods that one Service selects.
+        if kind.type is Service and server.has_read(Service):
             return KindRole.SIMULATED
         if role is KindRole.DEFERRED:
             role = KindRole.SIMULATED if self.defers else KindRole.MAY_CHANGE_PODS
         if role is KindRole.SIMULATED and kind.name in server.snapshot.unread:
-            raise _not_read(kind, server)
+            raise _kind_not_read_error(kind, server)
         return role
 
-    def _send_unread(
+    def _send_tracked(
+        self, named: Named, kind: Kind, server: ScriptServer, request: Request
+    ) -> None:
+        """Carry out the command for objects that the simulation tracks. Subclasses also write."""
+        request.found.extend(self._find(named, kind, server))
+
+    def _send_untracked(
         self, named: Named, role: KindRole, server: ScriptServer, request: Request
     ) -> None:
-        """Handle an object that the simulation does not hold. Raises UndecidedError."""
+        """Carry out the command for an object that is not tracked. May raise UndecidedError."""
 
     def _if_none_matches(self, server: ScriptServer, request: Request) -> None:
-        """Refuse it. kubectl is silent for some verbs, but a wrong selector must not pass."""
-        request.refusals.append(RefusedError(self._no_match(server), code="no-such-object"))
+        """Handle a selection that matches no object. By default, the command is refused."""
+        # kubectl is silent about this for some verbs, but a wrong selector must not pass as OK.
+        request.refusals.append(
+            RefusedError(self._describe_no_match(server), code="no-such-object")
+        )
 
-    def _no_match(self, server: ScriptServer) -> str:
+    def _describe_no_match(self, server: ScriptServer) -> str:
         named = self.selection.named[0]
         selection = self.selection
         place = ""
@@ -154,9 +193,11 @@ class Command(Record, kw_only=True):
         return f"no {named.kind.name}{place} matches {selection.labels}"
 
     def _address(self, named: Named, server: ScriptServer) -> tuple[str, str, str]:
+        """Return the kind, namespace and name, which are the key of `Request.rewritten`."""
         return named.kind.name, self._namespace(named, server), named.name
 
-    def _placed(self, named: Named, server: ScriptServer) -> Named:
+    def _with_namespace(self, named: Named, server: ScriptServer) -> Named:
+        """Return `named` with the namespace that kubectl would use for it."""
         return named.in_namespace(self._namespace(named, server))
 
     def _namespace(self, named: Named, server: ScriptServer) -> str:
@@ -167,15 +208,16 @@ class Command(Record, kw_only=True):
     def _find(self, named: Named, kind: Kind, server: ScriptServer) -> list[Object]:
         return self.selection.find(named, kind, server.snapshot, self._namespace(named, server))
 
-    def _send(self, named: Named, kind: Kind, server: ScriptServer, request: Request) -> None:
-        request.found.extend(self._find(named, kind, server))
-
 
 class Runner:
-    """What the shell gives the commands of a script to, as it comes to them."""
+    """The interface through which the shell interpreter hands over each command that it reaches.
+
+    One subclass only collects the commands, to check that the script can be read. Another simulates
+    them.
+    """
 
     is_rehearsal = False
-    """Whether the script is only read. There is no server then."""
+    """Whether the commands are only collected, and not simulated. There is no server then."""
     has_stopped = False
     """Whether the script has ended or hangs. Later commands are only listed."""
 
@@ -196,16 +238,17 @@ class Runner:
 
 
 class KnownResult(Command, kw_only=True):
-    """A command or a part of one whose result is known already. It changes nothing."""
+    """A command, or a part of one, that changes nothing and only returns a prepared `request`."""
 
     request: Request
 
     def send(self, server: ScriptServer) -> Request:
-        return replace(self.request, doubts=list(self.request.doubts))  # later steps add to these
+        # Later steps of the simulation append doubts, so each simulation needs its own list.
+        return replace(self.request, doubts=list(self.request.doubts))
 
 
 class SetNamespace(Command, kw_only=True):
-    """`config set-context --current --namespace`."""
+    """`kubectl config set-context --current --namespace`, which affects the later commands."""
 
     namespace: str
 
@@ -215,7 +258,10 @@ class SetNamespace(Command, kw_only=True):
 
 
 class UnreadLine(Command, kw_only=True):
-    """A line that proves unreadable only in a simulation, as for what `kubectl get` prints."""
+    """A line that turns out to be unreadable only during a simulation, and ends the script.
+
+    That can happen if the line uses the output of `kubectl get`, which is not known earlier.
+    """
 
     error: KschedxError
 
@@ -227,26 +273,29 @@ class Get(Command, kw_only=True):
     """A command that only reads. `get` and `describe` fail for an object that does not exist."""
 
     takes_prefixes: bool = False
-    """Whether a name may be only the beginning of one."""
+    """Whether a name also matches the objects whose names begin with it, as for `describe`."""
 
-    def _send(self, named: Named, kind: Kind, server: ScriptServer, request: Request) -> None:
-        start = kind.key(named.name, self._namespace(named, server))
+    def _send_tracked(
+        self, named: Named, kind: Kind, server: ScriptServer, request: Request
+    ) -> None:
+        prefix = kind.key(named.name, self._namespace(named, server))
         keys = server.snapshot.all(kind.type) if self.takes_prefixes else ()
-        if not any(key.startswith(start) for key in keys):
-            super()._send(named, kind, server, request)
+        if not any(key.startswith(prefix) for key in keys):
+            super()._send_tracked(named, kind, server, request)
 
     def send(self, server: ScriptServer) -> Request:
-        kinds = (each.kind for each in self.selection.named)
+        # An object is only known to be missing if its kind was read.
+        kinds = (named.kind for named in self.selection.named)
         if all(isinstance(kind, Kind) and server.snapshot.read(kind.type) for kind in kinds):
             return Request(refusals=super().send(server).refusals)
         return Request()
 
     def _if_none_matches(self, server: ScriptServer, request: Request) -> None:
-        return
+        return  # an empty list is no error for a command that only reads
 
 
 class DryRun(Command, kw_only=True):
-    """A command with --dry-run. It changes nothing, but it may be refused."""
+    """A command with --dry-run=server. It changes nothing, but the server may refuse it."""
 
     command: Command
 
@@ -267,20 +316,25 @@ class EditObjects(ChangingCommand, kw_only=True):
 
     edit: Edit
     manager: str
+    """The name of the field manager, such as "kubectl-patch"."""
     patch: object = None
+    """The body of `kubectl patch`; None for the other verbs."""
     keys: Sequence[str] = ()
-    """The labels or annotations that it writes."""
+    """The keys that `kubectl label` or `kubectl annotate` writes or removes."""
 
     @property
     def defers(self) -> bool:
         return True
 
-    def _send(self, named: Named, kind: Kind, server: ScriptServer, request: Request) -> None:
+    def _send_tracked(
+        self, named: Named, kind: Kind, server: ScriptServer, request: Request
+    ) -> None:
         if kind.custom and not server.snapshot.read(kind.type):
-            raise _not_read(kind, server)
+            raise _kind_not_read_error(kind, server)
         for item in self._find(named, kind, server):
             request.found.append(item)
-            if server.leaves_out(name := ObjectName.of(item)):
+            name = ObjectName.of(item)
+            if server.leaves_out(name):
                 continue
             try:
                 document = self.edit(server.document(item), item, server)
@@ -293,14 +347,15 @@ class EditObjects(ChangingCommand, kw_only=True):
             except RefusedError as error:
                 request.refusals.append(error)
 
-    def _send_unread(
+    def _send_untracked(
         self, named: Named, role: KindRole, server: ScriptServer, request: Request
     ) -> None:
         write = request.accepted(
-            unread_edit(self._placed(named, server), self.verb, self.patch, self.keys)
+            unread_edit(self._with_namespace(named, server), self.verb, self.patch, self.keys)
         )
         request.other_writes.append(write)
         request.doubts.extend(WriteAccount(write, server.first).doubts())
+        # A patch may remove a key of a ConfigMap or Secret that pods need.
         if role is KindRole.REFERRED_TO and self.patch is not None:
             address = self._address(named, server)
             before = server.snapshot.contents_of(*address) or Contents()
@@ -311,7 +366,7 @@ class EditObjects(ChangingCommand, kw_only=True):
 
 
 class StoreObjects(ChangingCommand, kw_only=True):
-    """The write with which an option corrects objects of the script afterwards."""
+    """A command that a fix adds after the script. It stores objects without validating them."""
 
     items: Sequence[Object]
 
@@ -320,114 +375,141 @@ class StoreObjects(ChangingCommand, kw_only=True):
 
 
 class DeleteObjects(ChangingCommand, kw_only=True):
-    """`delete`."""
+    """`kubectl delete`, or a deletion that is a part of another command, such as pruning."""
 
     grace_seconds: int | None = None
+    """The grace period for deleted pods; None for the one in each pod's spec."""
     waits: bool = True
+    """Whether the command returns only once the objects are gone."""
     in_foreground: bool = False
-    """Whether a workload stays until its pods are gone."""
+    """Whether a workload stays until its pods are gone, as with --cascade=foreground."""
     orphans: bool = False
+    """Whether the objects that a deleted object owns are kept, as with --cascade=orphan."""
     ignores_missing: bool = False
     follows_apply: bool = False
-    """Whether it prunes what an apply has left out."""
+    """Whether the command prunes objects that the applied manifests no longer have."""
     timeout: Seconds = 0
+    """How long the command waits at most; 0 for no limit."""
 
-    def _send(self, named: Named, kind: Kind, server: ScriptServer, request: Request) -> None:
+    def _send_tracked(
+        self, named: Named, kind: Kind, server: ScriptServer, request: Request
+    ) -> None:
         try:
-            found = self._find(named, kind, server)
+            items = self._find(named, kind, server)
         except RefusedError:
             if not self.ignores_missing:
                 raise
             return
-        request.found.extend(found)
-        for item in (each for each in found if not server.leaves_out(ObjectName.of(each))):
+        request.found.extend(items)
+        for item in items:
+            if server.leaves_out(ObjectName.of(item)):
+                continue
             try:
                 request.writes.append(server.delete(Named.of(item), orphans=self.orphans))
             except RefusedError as error:
                 request.refusals.append(error)
 
-    def _send_unread(
+    def _send_untracked(
         self, named: Named, role: KindRole, server: ScriptServer, request: Request
     ) -> None:
         kind = named.kind
         selection = self.selection
         address = self._address(named, server)
-        is_selected = selection.labels is not EVERYTHING or selection.fields or selection.everywhere
-        if is_selected and role is not KindRole.OTHER:
+        kind_name, namespace, name = address
+        needs_listing = (
+            selection.labels is not EVERYTHING or selection.fields or selection.everywhere
+        )
+        if needs_listing and role is not KindRole.OTHER:
             raise UndecidedError(
                 f"no {kind.name} was read, so it is not known which it deletes", DoubtCode.NOT_READ
             )
-        request.deleted_unread.append(ObjectName(*address))
+        request.deleted_unread.append(ObjectName(kind_name, namespace, name))
         if role is KindRole.REFERRED_TO:
-            earlier = (key for key in server.snapshot.rewritten if key[:2] == address[:2])
-            gone = [address] if named.name else [address, *earlier]
-            request.rewritten.update(dict.fromkeys(gone, Contents(exists=False)))
-            request.unread_deletions.append(Write(None, None, self._placed(named, server)))
+            deleted = [address]
+            # Without a name, as with --all, the objects that earlier commands have written go too.
+            if not name:
+                written = server.snapshot.rewritten
+                deleted.extend(other for other in written if other[:2] == (kind_name, namespace))
+            request.rewritten.update(dict.fromkeys(deleted, Contents(exists=False)))
+            request.unread_deletions.append(Write(None, None, self._with_namespace(named, server)))
         elif role is KindRole.DEFINES_KIND:
+            # A CustomResourceDefinition is named PLURAL.GROUP, which also names its kind.
             request.deleted_owners.append(DeletedOwner(named.name))
-            which = named.name or "custom resources"
-            request.doubt(f"it deletes all {which}, whose finalizers are not simulated")
+            resources = named.name or "custom resources"
+            request.doubt(f"it deletes all {resources}, whose finalizers are not simulated")
         elif not (role in (KindRole.ROUTES, KindRole.GIVES_RIGHTS) and self._removes_app):
-            full_name = (
+            kind_with_group = (
                 kind.name if isinstance(kind, OtherKind) else f"{kind.kind}.{kind.groups[0]}"
             )
             if not self.orphans:
-                request.deleted_owners.append(DeletedOwner(full_name, *address[1:]))
-            placed = self._placed(named, server)
-            known = server.known.of_unread(placed.address)
+                request.deleted_owners.append(DeletedOwner(kind_with_group, namespace, name))
+            in_namespace = self._with_namespace(named, server)
+            known = server.known.of_unread(in_namespace.address)
             document = known.document if known else dict(named.manifest or {})
-            write = Write(None, None, placed, document or None)
+            write = Write(None, None, in_namespace, document or None)
             request.doubts.extend(deletion_doubts(write, server.first))
 
     @property
     def _removes_app(self) -> bool:
-        """Whether it deletes workloads too, with which their routes and rights are meant to go."""
+        """Whether the command removes a whole application, that is, deletes workloads too.
+
+        The routes and RBAC objects of the application are then meant to go, and raise no doubt.
+        """
         return not self.follows_apply and any(
-            each.type in WORKLOADS for each in self.selection.named
+            named.type in WORKLOADS for named in self.selection.named
         )
 
     def _if_none_matches(self, server: ScriptServer, request: Request) -> None:
-        request.notes.append(f"{self._no_match(server)}, so nothing is deleted")
-        for kind in (each.kind for each in self.selection.named):
+        request.notes.append(f"{self._describe_no_match(server)}, so nothing is deleted")
+        for named in self.selection.named:
+            kind = named.kind
             if isinstance(kind, Kind) and not server.snapshot.read(kind.type):
-                request.doubts.append(_not_read(kind, server).doubt)
+                request.doubts.append(_kind_not_read_error(kind, server).doubt)
 
 
 class DrainNodes(ChangingCommand, kw_only=True):
-    """`drain`."""
+    """`kubectl drain`. Sending it only looks up the nodes, which `steps.py` then drains."""
 
     options: DrainOptions
 
-    def _send(self, named: Named, kind: Kind, server: ScriptServer, request: Request) -> None:
+    def _send_tracked(
+        self, named: Named, kind: Kind, server: ScriptServer, request: Request
+    ) -> None:
         if kind.type is not Node:
             raise RefusedError(f"a {kind.kind} is no node")
-        super()._send(named, kind, server, request)
+        super()._send_tracked(named, kind, server, request)
 
 
 class WaitFor(Command, kw_only=True):
-    """`wait` or `rollout status`."""
+    """`kubectl wait`, `kubectl rollout status`, or a wait within a Helm command."""
 
     condition: str
     """One of "rollout", "delete", "ready", "available", "started" and "mostly-rolled-out".
 
-    The last is Helm 3's, for which a Deployment may lack as many new pods as may be unavailable.
+    "started" is for a hook of Helm, whose pods only have to start. "mostly-rolled-out" is what Helm
+    3 waits for: a Deployment may still lack `maxUnavailable` of its new pods.
     """
     timeout: Seconds | None = None
-    """With 0 it looks once, and with None it waits for ever."""
+    """With 0, the condition is tested only once. With None, the command waits forever."""
 
-    def _send(self, named: Named, kind: Kind, server: ScriptServer, request: Request) -> None:
+    def _send_tracked(
+        self, named: Named, kind: Kind, server: ScriptServer, request: Request
+    ) -> None:
         try:
-            super()._send(named, kind, server, request)
+            super()._send_tracked(named, kind, server, request)
         except RefusedError:
+            # A missing object is just what a wait for its deletion wants.
             if self.condition != "delete":
                 raise
-        for item in request.found if self.condition == "rollout" else ():
+        if self.condition != "rollout":
+            return
+        for item in request.found:
             if isinstance(item, Rollable) and not item.replaces_pods:
                 raise RefusedError(
                     f"{ObjectName.of(item)} has the strategy OnDelete, and so no rollout status"
                 )
 
-    def _send_unread(
+    def _send_untracked(
         self, named: Named, role: KindRole, server: ScriptServer, request: Request
     ) -> None:
         raise UndecidedError(f"a wait for a {named.kind.name} is not simulated")
@@ -443,6 +525,7 @@ class Sleep(Command, kw_only=True):
     seconds: Seconds
 
 
-def _not_read(kind: Kind, server: ScriptServer) -> UndecidedError:
+def _kind_not_read_error(kind: Kind, server: ScriptServer) -> UndecidedError:
+    """Return the error for a kind that the input lacks, with advice on how to provide it."""
     rows = saving_rows(server.snapshot, kind.name)
     return UndecidedError(f"no {kind.plural} were read", DoubtCode.NOT_READ, rows)

@@ -1,4 +1,9 @@
-"""The keys that a manifest or a patch leaves in a ConfigMap or a Secret. No value is kept."""
+"""Works out which keys a ConfigMap or a Secret has after a manifest or a patch is applied.
+
+A new pod does not start if a key that it refers to is gone. kschedx usually has not read the old
+object, so the result is partial: a `Contents` lists the keys that the change has written (True) or
+removed (False), and its `others` says whether the remaining keys stay. No value is kept.
+"""
 
 from collections.abc import Iterator
 from typing import Any, Final
@@ -34,73 +39,106 @@ def contents_before(address: tuple[str, str, str], cluster: Snapshot) -> Content
 
 
 def _is_known_to_be_absent(address: tuple[str, str, str], cluster: Snapshot) -> bool:
+    """Return whether the input proves that the cluster has no such ConfigMap or Secret."""
     kind, namespace, _ = address
     if address in cluster.read_keys:
         return cluster.read_keys[address] is None
     if cluster.has_listed(kind, namespace):
         return cluster.unread_object(*address) is None
+    # An object cannot exist if the real cluster lacks its namespace.
     as_read = cluster.as_read or cluster
     namespaces = as_read.all(Namespace)
     return as_read.complete and bool(namespaces) and namespace not in namespaces
 
 
 def contents_after(write: Write, before: Contents | None, *, replaces: bool) -> Contents:
-    """Return the contents after `apply`, or after `create` or `replace` with `replaces`."""
-    found = _with_written_keys(write, before, replaces=replaces)
-    # A volume can use a binary key, and a variable cannot.
-    was, now = (binary_keys_in(each) for each in (write.before, write.after))
-    found = replace(found, binary_keys=now, is_new=before is not None and before.is_new)
-    moved = now - was if write.before or replaces else ()
-    keys = {key: exists for key, exists in found.keys.items() if key not in moved}
-    return replace(found, keys=keys, others=None) if moved else found
+    """Return what is known of the keys of a ConfigMap or Secret after a manifest is written.
+
+    `before` is the result of `contents_before`. `replaces` is True for `kubectl create` and
+    `kubectl replace`, and False for an apply.
+    """
+    contents = _with_written_keys(write, before, replaces=replaces)
+    old_binary_keys = binary_keys_in(write.before)
+    new_binary_keys = binary_keys_in(write.after)
+    is_new = before is not None and before.is_new
+    contents = replace(contents, binary_keys=new_binary_keys, is_new=is_new)
+    # A volume can use a key in binaryData, but an environment variable cannot. So a key that may
+    # have moved there from `data` counts as unknown.
+    moved_keys = new_binary_keys - old_binary_keys if write.before or replaces else ()
+    if not moved_keys:
+        return contents
+    keys = {key: exists for key, exists in contents.keys.items() if key not in moved_keys}
+    return replace(contents, keys=keys, others=None)
 
 
 def _with_written_keys(write: Write, before: Contents | None, *, replaces: bool) -> Contents:
+    """Return the contents after a write, without regard to which keys are binary."""
     if write.is_compared and not replaces:
+        # The old version is known. Each of its keys is gone, unless the new version has it too.
         before = before or Contents()
-        gone = dict.fromkeys(keys_in(write.before), False)
-        return replace(before, keys=before.keys | gone | dict.fromkeys(keys_in(write.after), True))
+        old_keys = dict.fromkeys(keys_in(write.before), False)
+        new_keys = dict.fromkeys(keys_in(write.after), True)
+        return replace(before, keys=before.keys | old_keys | new_keys)
     manifest = write.named and write.named.manifest
     keys = dict.fromkeys(keys_in(manifest), True)
-    is_whole = replaces or (before is not None and not before.exists)
-    # An apply removes the keys of the last apply, which are not known. Nor are those of a folder.
-    is_closed = is_whole and "" not in keys and not _may_be_filled_in(manifest)
-    return Contents(keys=keys, others=False if is_closed else None)
+    # An apply to an existing object removes the keys of the last apply, which are not known.
+    starts_empty = replaces or (before is not None and not before.exists)
+    # The empty key stands for unknown keys, such as those of `--from-file=FOLDER`.
+    has_no_other_keys = starts_empty and "" not in keys and not _may_be_filled_in(manifest)
+    return Contents(keys=keys, others=False if has_no_other_keys else None)
 
 
 def _may_be_filled_in(manifest: Any) -> bool:
-    """Return whether a manifest leaves its keys to a controller: it has none, or asks for more."""
+    """Return whether a controller may add keys to the object of a manifest.
+
+    That is assumed if the manifest has no keys at all, or has an annotation or label that asks for
+    more.
+    """
     if not keys_in(manifest):
         return True
     metadata = metadata_of(manifest).metadata
-    marks = (*metadata.annotations, *metadata.labels)
-    return any(word in key for key in marks for word in _WORDS_OF_FILLING_CONTROLLERS)
+    metadata_keys = (*metadata.annotations, *metadata.labels)
+    return any(word in key for key in metadata_keys for word in _WORDS_OF_FILLING_CONTROLLERS)
 
 
 def contents_after_patch(patch: Any, before: Contents) -> Contents:
-    """Return the contents after a patch of any type."""
+    """Return the contents after a strategic merge patch, a merge patch or a JSON patch."""
     keys = dict(before.keys)
     others = before.others
     for key, value in _written_keys(patch):
         if key:
             keys[key] = value is not None
-        else:
+        else:  # the patch replaces or removes a whole map, such as `data`
             keys = dict.fromkeys(value if isinstance(value, dict) else (), True)
             others = False
     return Contents(keys=keys, others=others, is_new=before.is_new)
 
 
 def _written_keys(patch: Any) -> Iterator[tuple[str, Any]]:
-    """Yield each key with its value, or None if it is removed. An empty key is the whole map."""
-    if isinstance(patch, dict):
-        for name in (name for name in DATA_FIELDS if name in patch):
-            yield from patch[name].items() if isinstance(patch[name], dict) else [("", None)]
+    """Yield each data key that a patch touches, with its new value, or None if it is removed.
+
+    An empty key stands for a whole map, such as `data`.
+    """
+    if not isinstance(patch, dict):
+        yield from _keys_of_json_patch(patch)
         return
-    for operation in patch or ():
+    for field in DATA_FIELDS:
+        if field not in patch:
+            continue
+        if isinstance(patch[field], dict):
+            yield from patch[field].items()
+        else:
+            yield "", None
+
+
+def _keys_of_json_patch(operations: Any) -> Iterator[tuple[str, Any]]:
+    for operation in operations or ():
         verb = value_at(operation, "op")
-        places = [("from", None)] if verb == "move" else []
-        value = None if verb == "remove" else value_at(operation, "value") or ""
-        for place, written in (*places, ("path", value)):
-            name, _, key = str(value_at(operation, place)).lstrip("/").partition("/")
-            if name in DATA_FIELDS and verb != "test":
-                yield key, written
+        value = None if verb == "remove" else (value_at(operation, "value") or "")
+        # Each operation writes at its "path". A move also removes what is at its "from".
+        removals = [("from", None)] if verb == "move" else []
+        for pointer_name, new_value in (*removals, ("path", value)):
+            pointer = str(value_at(operation, pointer_name))
+            field, _, key = pointer.lstrip("/").partition("/")
+            if field in DATA_FIELDS and verb != "test":
+                yield key, new_value

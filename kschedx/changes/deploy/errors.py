@@ -1,4 +1,9 @@
-"""Why a script cannot be read, is refused by the cluster, or cannot be decided."""
+"""The errors for a script that kschedx cannot read, or whose result it cannot decide.
+
+An `UnreadableError`, such as one for an unknown flag, is a usage error of `kschedx try`. An
+`UndecidedError` is caught during the simulation, and becomes a `Doubt`: something that the answer
+reports as not checked.
+"""
 
 from kschedx.base.errors import KschedxError, UsageError
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
@@ -6,7 +11,10 @@ from kschedx.diagnosis.rows.row import Row
 
 
 class UnreadableError(UsageError):
-    """Error for a command that kschedx cannot read. It quotes no value, which may be secret."""
+    """Error for a command that kschedx cannot read.
+
+    The message must not quote a value from the command, because the value may be a secret.
+    """
 
     def __init__(self, problem: str, hint: str | None = None) -> None:
         super().__init__("unreadable-command", problem, hint=hint)
@@ -21,7 +29,11 @@ class NoObjectError(UnreadableError):
 
 
 class UndecidedError(Exception):
-    """Raised for a change whose result is not known. The message is a clause on why."""
+    """Raised if the result of a command cannot be known from the input or the simulation.
+
+    The message is a clause that says why, such as "no deployments were read". `rows` are further
+    lines for the answer, such as advice on how to provide the missing input.
+    """
 
     def __init__(
         self, message: str, code: DoubtCode = DoubtCode.NOT_SIMULATED, rows: tuple[Row, ...] = ()

@@ -1,4 +1,9 @@
-"""The table that says, for any kind, what a simulation makes of a write to it."""
+"""Decides, for any kind of object, how a simulation handles a write to an object of that kind.
+
+A script or a set of manifests can write anything, but kschedx simulates only what affects
+scheduling. A `KindRole` says what happens to the rest. For example, a new Ingress is assumed to
+work, while a new webhook for pods is a "doubt": the answer reports it as not checked.
+"""
 
 from collections.abc import Mapping
 from enum import Enum, auto
@@ -22,26 +27,27 @@ from kschedx.replay.apiserver.write import Write
 
 
 class KindRole(Enum):
-    """What a simulation makes of a write."""
+    """How a simulation handles a write to an object."""
 
     SIMULATED = auto()
+    """The simulation tracks the object, such as a Deployment or a Node."""
     DEFERRED = auto()
-    """An operator or a scheduler makes pods of it, which are simulated after the script."""
+    """An operator or a scheduler creates pods for the object, which are simulated afterwards."""
     REFERRED_TO = auto()
-    """Pods name it, so it matters whether it and its keys exist."""
+    """Pods refer to the object, such as a Secret, so it matters whether it and its keys exist."""
     DEFINES_KIND = auto()
-    """Its deletion takes along all objects of the kind, and what these own."""
+    """A CustomResourceDefinition. Deleting it deletes all objects of its kind, and all they own."""
     MAY_CHANGE_PODS = auto()
-    """It can refuse or make pods, in ways that are not simulated. Any write is a doubt."""
+    """The object can refuse or create pods in ways that are not simulated. Any write is a doubt."""
     ROUTES = auto()
-    """It leads traffic to pods. A write is assumed to work, and a deletion is a doubt."""
+    """The object leads traffic to pods. A write is assumed to work, and a deletion is a doubt."""
     GIVES_RIGHTS = auto()
-    """A write is assumed to work, and a deletion is a doubt."""
+    """An RBAC role or binding. A write is assumed to work, and a deletion is a doubt."""
     OTHER = auto()
-    """No pod depends on it to start. A write is assumed to work."""
+    """No pod needs the object in order to start. A write is assumed to work."""
 
 
-_BY_KIND: Final = {
+_ROLE_BY_KIND: Final = {
     "ConfigMap": KindRole.REFERRED_TO,
     "Secret": KindRole.REFERRED_TO,
     "CustomResourceDefinition": KindRole.DEFINES_KIND,
@@ -51,7 +57,8 @@ _BY_KIND: Final = {
     "Service": KindRole.ROUTES,
     "Event": KindRole.OTHER,
 }
-_BY_GROUP: Final = {
+"""The kinds whose role is not that of their API group."""
+_ROLE_BY_GROUP: Final = {
     "": KindRole.SIMULATED,
     "autoscaling": KindRole.SIMULATED,
     "batch": KindRole.SIMULATED,
@@ -67,39 +74,54 @@ _BY_GROUP: Final = {
     "flowcontrol.apiserver.k8s.io": KindRole.OTHER,
     "networking.k8s.io": KindRole.OTHER,
 }
-"""Any other group may change pods."""
-_OF_CUSTOM: Final[Mapping[ResourcePurpose | None, KindRole]] = {
+"""The role of the kinds in each API group. Any other group has the role `MAY_CHANGE_PODS`."""
+_ROLE_BY_PURPOSE: Final[Mapping[ResourcePurpose | None, KindRole]] = {
     ResourcePurpose.ROUTE: KindRole.ROUTES,
     ResourcePurpose.MAKES_SECRET: KindRole.OTHER,
     ResourcePurpose.RUNS_NO_PODS: KindRole.OTHER,
 }
-_OF_PODS: Final = frozenset(
+"""The role of a custom kind by its known purpose. Any other has the role `MAY_CHANGE_PODS`."""
+_RESOURCES_THAT_PODS_NEED: Final = frozenset(
     {"*", "cronjobs", "daemonsets", "deployments", "jobs", "nodes", "persistentvolumeclaims"}
     | {"pods", "replicasets", "statefulsets"}
 )
 """The resources through which a webhook can keep pods from starting."""
-_GROUPS_OF_PODS: Final = ("", "*", "apps", "batch")
+_GROUPS_THAT_PODS_NEED: Final = ("", "*", "apps", "batch")
+"""The API groups of `_RESOURCES_THAT_PODS_NEED`, as the rule of a webhook names them."""
 
 
 def role_of(kind: Kind | OtherKind, name: str) -> KindRole:
-    """Return the role of the object with this kind and name."""
+    """Return the role of the object with this kind and name.
+
+    An `OtherKind` is a kind for which kschedx has no Python type, so it is never simulated.
+    """
     if isinstance(kind, OtherKind):
         if kind.is_custom:
-            word, _, group = kind.name.partition(".")
-            return _OF_CUSTOM.get(purpose_of(group, word), KindRole.MAY_CHANGE_PODS)
-        found = _BY_KIND.get(kind.name) or _BY_GROUP.get(kind.group, KindRole.MAY_CHANGE_PODS)
-        return KindRole.OTHER if found is KindRole.SIMULATED else found
+            kind_name, _, group = kind.name.partition(".")
+            return _ROLE_BY_PURPOSE.get(purpose_of(group, kind_name), KindRole.MAY_CHANGE_PODS)
+        role = _ROLE_BY_KIND.get(kind.name) or _ROLE_BY_GROUP.get(
+            kind.group, KindRole.MAY_CHANGE_PODS
+        )
+        return KindRole.OTHER if role is KindRole.SIMULATED else role
     if kind.type in WORKLOADS:
         return KindRole.SIMULATED
     if kind in OPERATED or kind.source is VOLCANO_JOB:
         return KindRole.DEFERRED
-    if kind.custom or name in kind.only:  # such as the ConfigMap with a scheduler's settings
+    # `only` names the few objects of a kind that kschedx reads, such as the ConfigMap with a
+    # scheduler's settings.
+    if kind.custom or name in kind.only:
         return KindRole.MAY_CHANGE_PODS
-    return _BY_KIND.get(kind.name) or _BY_GROUP.get(kind.groups[0], KindRole.MAY_CHANGE_PODS)
+    return _ROLE_BY_KIND.get(kind.name) or _ROLE_BY_GROUP.get(
+        kind.groups[0], KindRole.MAY_CHANGE_PODS
+    )
 
 
 def role_of_write(write: Write, cluster: Snapshot) -> KindRole:
-    """Return the role of a written object, for which its fields may tell more than its kind."""
+    """Return the role of a written object, judging by its fields as well as its kind.
+
+    The fields can show that an object is harmless although its kind may change pods. An example is
+    a webhook that only sees Ingresses.
+    """
     named = write.named or Named.of(write.item)
     role = role_of(named.kind, named.name)
     document = write.after or write.before
@@ -109,61 +131,88 @@ def role_of_write(write: Write, cluster: Snapshot) -> KindRole:
         return role if may_admit_pods(document) else KindRole.OTHER
     if not (isinstance(named.kind, OtherKind) and named.kind.is_custom):
         return role
+
     version = str(document.get("apiVersion"))
     kind = str(document.get("kind"))
     resource = OtherResource.of(version, kind, document, Source(""), named.namespace)
-    if resource and (limits := resource.replica_range):
+    if resource and (limits := resource.replica_range):  # an autoscaler, such as a ScaledObject
         return KindRole.OTHER if _is_in_force(limits, cluster) else role
-    is_listed = purpose_of(named.group, kind) is not None
-    seems_to = makes_pods(named.group, kind, document.get("spec"))
-    return role if is_listed or seems_to or owns_pods(named, cluster) else KindRole.OTHER
+    has_known_purpose = purpose_of(named.group, kind) is not None
+    seems_to_make_pods = makes_pods(named.group, kind, document.get("spec"))
+    if has_known_purpose or seems_to_make_pods or owns_pods(named, cluster):
+        return role
+    return KindRole.OTHER
 
 
 def may_admit_pods(document: Value) -> bool:
-    """Return whether webhooks, a policy or a binding may see a request that pods depend on."""
+    """Return whether an admission webhook or policy may see a request that pods depend on.
+
+    `document` is a webhook configuration, an admission policy, or the binding of a policy.
+    """
     resources = admitted_resources(document)
-    return resources is None or bool(resources & _OF_PODS)
+    return resources is None or bool(resources & _RESOURCES_THAT_PODS_NEED)
 
 
 def admitted_resources(configuration: Value) -> set[str] | None:
-    """Return the resources that webhooks or a policy see; None if the document does not show it."""
-    hooks = mappings_in_list(configuration.get("webhooks"))
-    rules = [rule for hook in hooks for rule in mappings_in_list(hook.get("rules"))]
-    for match in ("matchConstraints", "matchResources"):
-        rules += mappings_in_list(value_at(configuration, f"spec.{match}.resourceRules"))
-    found = {str(each).partition("/")[0] for rule in rules for each in rule.get("resources") or ()}
-    groups = {str(each) for rule in rules for each in rule.get("apiGroups") or ()}
-    is_for_others = groups and groups.isdisjoint(_GROUPS_OF_PODS)
-    return (found - {"*"} if is_for_others else found) if found else None
+    """Return the resources, such as "pods", in the rules of a webhook configuration or a policy.
+
+    Return None if the document names no resource, so that it may apply to any.
+    """
+    webhooks = mappings_in_list(configuration.get("webhooks"))
+    rules = [rule for webhook in webhooks for rule in mappings_in_list(webhook.get("rules"))]
+    for field in ("matchConstraints", "matchResources"):  # of a policy, and of its binding
+        rules += mappings_in_list(value_at(configuration, f"spec.{field}.resourceRules"))
+    resources: set[str] = set()
+    groups: set[str] = set()
+    for rule in rules:
+        # A subresource, such as "pods/binding", counts as its resource.
+        resources.update(str(name).partition("/")[0] for name in rule.get("resources") or ())
+        groups.update(str(group) for group in rule.get("apiGroups") or ())
+    if not resources:
+        return None
+    # "*" does not include pods or workloads if the rules are only for other API groups.
+    if groups and groups.isdisjoint(_GROUPS_THAT_PODS_NEED):
+        return resources - {"*"}
+    return resources
 
 
 def owns_pods(named: Named, cluster: Snapshot) -> bool:
-    """Return whether any object of a custom kind owns a pod or a workload."""
-    return (named.group, named.kind.name.partition(".")[0].lower()) in _owner_kinds(cluster.objects)
+    """Return whether any object with the custom kind of `named` owns a pod or a workload."""
+    group_and_kind = named.group, named.kind.name.partition(".")[0].lower()
+    return group_and_kind in _owner_kinds(cluster.objects)
 
 
 @cached_for_last
 def _owner_kinds(objects: Mapping[type[Object], Mapping[str, Object]]) -> set[tuple[str, str]]:
+    """Return the API group and each spelling of the kinds that own a pod or a workload."""
     kinds: tuple[type[Object], ...] = Pod, *POD_OWNERS
     items = (item for kind in kinds for item in objects.get(kind, {}).values())
-    references = (each for item in items for each in item.metadata.owner_references)
-    owners = {(each.api_version or "", each.kind) for each in references}
-    return {(v.rpartition("/")[0], word) for v, kind in owners for word in kind_spellings(kind)}
+    references = (reference for item in items for reference in item.metadata.owner_references)
+    owners = {(reference.api_version or "", reference.kind) for reference in references}
+    return {
+        (api_version.rpartition("/")[0], spelling)
+        for api_version, kind in owners
+        for spelling in kind_spellings(kind)
+    }
 
 
 def _is_in_force(limits: ReplicaRange, cluster: Snapshot) -> bool:
     """Return whether the HPA that KEDA has made for a ScaledObject has these limits already."""
-    stored = map(
-        ReplicaRange.of, cluster.in_namespace(HorizontalPodAutoscaler, limits.namespace).values()
-    )
+    autoscalers = cluster.in_namespace(HorizontalPodAutoscaler, limits.namespace).values()
+    # KEDA scales to 0 by itself, and gives its HPA a minimum of at least 1.
     wanted = limits.key, limits.name, max(limits.minimum, 1), limits.maximum
     return not limits.paused and any(
-        (e.key, e.name, e.minimum, e.maximum) == wanted for e in stored
+        (stored.key, stored.name, stored.minimum, stored.maximum) == wanted
+        for stored in map(ReplicaRange.of, autoscalers)
     )
 
 
 def is_deferred(write: Write) -> bool:
-    """Return whether the pods of a written object come only when another controller acts."""
+    """Return whether the pods of a written object come only when another controller acts.
+
+    That is so for a new job in a queue of Kueue, for a CronJob, and for the custom resource of an
+    operator. Their pods are simulated after the script.
+    """
     item = write.new
     if item is None or not write.changes_spec or item.metadata.controller is not None:
         return False

@@ -1,4 +1,9 @@
-"""The workloads that Reloader restarts if a ConfigMap or a Secret changes."""
+"""Finds the workloads that Stakater's Reloader restarts when a ConfigMap or a Secret changes.
+
+A change of configuration normally starts no rollout. In a cluster that runs Reloader it does, for
+the workloads with an annotation such as `reloader.stakater.com/auto: "true"`. Those rollouts have
+to be simulated as a part of the change.
+"""
 
 from kschedx.model.api.meta import Object, ObjectMeta
 from kschedx.model.api.pod import Pod
@@ -20,7 +25,10 @@ from kschedx.replay.apiserver.write import Write
 
 
 def changes_data(write: Write) -> bool | None:
-    """Return whether a write changes a ConfigMap's or a Secret's data; None if it may do so."""
+    """Return whether a write changes the data of an existing ConfigMap or Secret.
+
+    Return None if that is not known, because there was no old version to compare with.
+    """
     if write.name.kind not in CONFIG_KINDS or write.refusals or write.is_deletion:
         return False
     if write.after is not None and not write.is_compared:
@@ -30,12 +38,18 @@ def changes_data(write: Write) -> bool | None:
 
 
 def reloaded_by(write: Write, cluster: Snapshot) -> list[Rollable]:
-    """Return the workloads that ask for a restart if this object changes, if Reloader runs."""
+    """Return the workloads that Reloader restarts if the written ConfigMap or Secret changes.
+
+    The list is empty if the input shows that the cluster does not run Reloader.
+    """
     name = write.name
-    marks = metadata_of(write.after or {}).metadata
-    items = (e for kind in ROLLED_OUT for e in cluster.in_namespace(kind, name.namespace).values())
-    asking = [item for item in items if item.desired_pods and _asks(item, name, marks, cluster)]
-    return asking if asking and _may_run(cluster) else []
+    metadata = metadata_of(write.after or {}).metadata
+    restarted: list[Rollable] = []
+    for kind in ROLLED_OUT:
+        for workload in cluster.in_namespace(kind, name.namespace).values():
+            if workload.desired_pods and _asks_for_restart(workload, name, metadata, cluster):
+                restarted.append(workload)
+    return restarted if restarted and _may_run_reloader(cluster) else []
 
 
 def reload_note(workload: ObjectName, changed: ObjectName) -> str:
@@ -43,13 +57,17 @@ def reload_note(workload: ObjectName, changed: ObjectName) -> str:
     return f"Reloader restarts {workload}, because {changed.kind} {changed.name} changes"
 
 
-def _asks(item: Rollable, name: ObjectName, marks: ObjectMeta, cluster: Snapshot) -> bool:
-    rule = reloader.restart_rule(item, name.kind, name.name, marks)
-    is_named = any(_matches(pattern, name.name) for pattern in rule.patterns)
-    return is_named or (rule.if_used and _uses(item, name, cluster))
+def _asks_for_restart(
+    workload: Rollable, changed: ObjectName, changed_metadata: ObjectMeta, cluster: Snapshot
+) -> bool:
+    """Return whether a workload's annotations ask for a restart if the object `changed` changes."""
+    rule = reloader.restart_rule(workload, changed.kind, changed.name, changed_metadata)
+    is_named = any(_matches(pattern, changed.name) for pattern in rule.patterns)
+    return is_named or (rule.if_used and _uses_object(workload, changed, cluster))
 
 
 def _matches(pattern: str, name: str) -> bool:
+    """Return whether a regular expression in Go's syntax matches a name, or may do so."""
     from kschedx.model.cel.errors import NotEvaluatedError
     from kschedx.model.cel.regex import PatternError, find
 
@@ -57,26 +75,30 @@ def _matches(pattern: str, name: str) -> bool:
         return find(pattern, name) is not None
     except PatternError:
         return False
-    except NotEvaluatedError:  # an unknown result is no pass
+    except NotEvaluatedError:  # assume a match, so that a possible rollout is not overlooked
         return True
 
 
-def _uses(item: Object, name: ObjectName, cluster: Snapshot) -> bool:
-    optional = requirements_in(item, cluster.original(item), with_optional=True) or ()
-    used = *optional, *(requirements_of(item, cluster) or ())
-    return any((e.kind, e.name) == (name.kind, name.name) and not e.is_for_images for e in used)
+def _uses_object(workload: Object, name: ObjectName, cluster: Snapshot) -> bool:
+    """Return whether a workload's pods use a ConfigMap or Secret, other than to pull images."""
+    with_optional = requirements_in(workload, cluster.original(workload), with_optional=True) or ()
+    references = *with_optional, *(requirements_of(workload, cluster) or ())
+    return any(
+        (reference.kind, reference.name) == (name.kind, name.name) and not reference.is_for_images
+        for reference in references
+    )
 
 
-def _may_run(cluster: Snapshot) -> bool:
+def _may_run_reloader(cluster: Snapshot) -> bool:
+    """Return whether a Ready pod has Reloader's image, or the input cannot rule that out."""
     is_of_one_namespace = len({pod.namespace for pod in cluster.all(Pod).values()}) == 1
     if (
-        cluster.assumed_nodes
+        cluster.assumed_nodes  # the cluster is invented, as for `check --no-cluster`
         or cluster.redacted  # its images have pseudonyms
         or unseen_pods(cluster)
         or (is_of_one_namespace and not cluster.complete)
     ):
         return True
-    images = {
-        c.image for pod in cluster.all(Pod).values() if pod.ready for c in pod.spec.containers
-    }
+    ready_pods = (pod for pod in cluster.all(Pod).values() if pod.ready)
+    images = {container.image for pod in ready_pods for container in pod.spec.containers}
     return any(reloader.is_image(split_image(image)[0]) for image in images)

@@ -1,4 +1,10 @@
-"""Request: what one command asks of the API server, and the server's answer."""
+"""`Request`: the record of what one command of a script did in the simulated API server.
+
+A command such as `kubectl apply -f dir` touches several objects, some of which may be refused. Its
+`Request` collects the writes, the refusals, and the doubts, which are the things that could not be
+checked. Writes are kept apart by whether the simulation tracks their objects, as it does
+Deployments, or does not, as with Secrets and Ingresses.
+"""
 
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, field
@@ -13,22 +19,29 @@ from kschedx.replay.apiserver.write import Write
 
 
 class DeletedOwner(Record):
-    """The objects of a custom kind that a command deletes, and that no snapshot holds."""
+    """A deleted object, or all objects of a deleted kind, whose dependents are garbage-collected.
+
+    It is given by name, because it is often a custom resource that no snapshot holds.
+    """
 
     kind: str
     """The kind as kubectl takes it with its group, such as "kafkas.kafka.strimzi.io"."""
     namespace: str = ""
+    """The object's namespace; empty for all namespaces."""
     name: str = ""
-    """Empty for all of them. So is the namespace."""
+    """The object's name; empty for all objects of the kind."""
 
     def is_kind(self, api_version: str, kind: str) -> bool:
-        word, _, group = self.kind.lower().partition(".")
-        return group == api_version.rpartition("/")[0] and word in kind_spellings(kind)
+        """Return whether this `apiVersion` and `kind` name the kind of the deleted owner."""
+        spelling, _, group = self.kind.lower().partition(".")
+        return group == api_version.rpartition("/")[0] and spelling in kind_spellings(kind)
 
     def owns(self, item: Object) -> bool:
+        """Return whether an owner reference of `item` points to the deleted owner."""
         return self.namespace in ("", item.namespace) and any(
-            self.name in ("", each.name) and self.is_kind(each.api_version, each.kind)
-            for each in item.metadata.owner_references
+            self.name in ("", reference.name)
+            and self.is_kind(reference.api_version, reference.kind)
+            for reference in item.metadata.owner_references
         )
 
 
@@ -41,33 +54,43 @@ class RefusedWriteError(RefusedError):
 
 
 class Request(Record):
-    """The objects, writes and failures of one command. Its lists are filled in."""
+    """The objects, writes and failures of one command. The command appends to the lists."""
 
     found: list[Object] = field(default_factory=list)
-    """The existing objects that it names."""
+    """The existing objects that the command names or selects."""
     writes: list[Write] = field(default_factory=list)
+    """The accepted writes and deletions of objects that the simulation tracks."""
     other_writes: list[Write] = field(default_factory=list)
-    """The writes of objects that the simulation does not hold."""
+    """The accepted writes of objects that the simulation does not track."""
     unread_deletions: list[Write] = field(default_factory=list)
+    """The deletions of untracked objects that pods refer to, such as ConfigMaps and Secrets."""
     deleted_unread: list[ObjectName] = field(default_factory=list)
-    """The deleted objects of all kinds without a type. An empty name stands for all of a kind."""
+    """The names of all deleted untracked objects. An empty name stands for all of a kind."""
     refused: list[Write] = field(default_factory=list)
+    """The writes that the server has refused."""
     rewritten: dict[tuple[str, str, str], Contents] = field(default_factory=dict)
-    """Its part of `Snapshot.rewritten`."""
+    """What the command leaves of ConfigMaps and Secrets, by kind, namespace and name."""
     deleted_owners: list[DeletedOwner] = field(default_factory=list)
+    """The deleted untracked objects that may own pods or workloads."""
     refusals: list[KschedxError] = field(default_factory=list)
-    """kubectl goes on with the other objects after a refusal, and then fails."""
+    """The errors that kubectl would print. After each, it goes on with the other objects."""
     not_in_input: list[KschedxError] = field(default_factory=list)
-    """The errors for objects whose kind was not read, if nothing else is left to simulate."""
+    """The "not found" errors for objects that may exist, because the input lacks their kind.
+
+    They are reported as errors only if nothing else is left to simulate.
+    """
     interruption: str = ""
     """Why a command that only reads fails or never ends. That matters only to later commands."""
     may_interrupt: bool = False
-    """Whether it is not known that it does."""
+    """Whether the `interruption` is only possible, and not certain."""
     never_ends: bool = False
+    """Whether the command blocks the script forever, as `kubectl get --watch` does."""
     may_gain_objects: set[str] = field(default_factory=set)
-    """Its part of `Snapshot.may_gain_objects`."""
+    """The namespaces in which a written Job or custom resource may create Secrets or ConfigMaps."""
     doubts: list[Doubt] = field(default_factory=list)
     notes: list[str] = field(default_factory=list)
+    services_without_pods: list[str] = field(default_factory=list)
+    """The keys of the Services that select no Ready pod at the moment of their write."""
 
     def doubt(self, message: str, code: DoubtCode = DoubtCode.NOT_SIMULATED) -> None:
         """Note something that is not simulated, and that may change how the script ends."""
@@ -75,13 +98,12 @@ class Request(Record):
 
     @property
     def is_undecided(self) -> bool:
-        return any(each.is_about_outcome for each in self.doubts)
-
-    services_without_pods: list[str] = field(default_factory=list)
-    """The keys of the Services that select no Ready pod at the moment of their write."""
+        """Whether a doubt leaves it open if the command completes."""
+        return any(doubt.is_about_outcome for doubt in self.doubts)
 
     @property
     def changes(self) -> list[Write]:
+        """The tracked writes that change something which scheduling or a deploy tool reads."""
         return [write for write in self.writes if write.matters]
 
     @property
@@ -90,11 +112,19 @@ class Request(Record):
         return [*self.writes, *self.other_writes, *self.unread_deletions, *self.refused]
 
     def accepted(self, write: Write) -> Write:
-        """Return a write, or note it and raise RefusedError for its first refusal."""
-        for refusal in write.refusals:
-            self.refused.append(write)
-            hint = refusal.remedy.action if refusal.remedy else None
-            hint = None if refusal.needs_recreation and isinstance(write.old, Workload) else hint
-            problem = f"the API server refuses {write.name}: {refusal.message}"
-            raise RefusedWriteError(write, problem, hint and hint[0].lower() + hint[1:])
-        return write
+        """Return `write` if the server has accepted it.
+
+        Otherwise add it to `refused`, and raise RefusedWriteError for its first refusal.
+        """
+        refusals = write.refusals
+        if not refusals:
+            return write
+        self.refused.append(write)
+        refusal = refusals[0]
+        hint = refusal.remedy.action if refusal.remedy else None
+        if refusal.needs_recreation and isinstance(write.old, Workload):
+            hint = None
+        if hint:
+            hint = hint[0].lower() + hint[1:]
+        problem = f"the API server refuses {write.name}: {refusal.message}"
+        raise RefusedWriteError(write, problem, hint)

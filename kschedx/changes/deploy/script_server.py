@@ -1,4 +1,9 @@
-"""ScriptServer: the API server of one script, with what its commands have done so far."""
+"""`ScriptServer`: the simulated API server for one run of a script.
+
+Besides the objects, it remembers what later commands need to know of earlier ones, such as the
+current namespace and the revisions of Helm releases. To test a fix, kschedx runs the script again
+with changed fields or with further Helm arguments. The commands get those changes from here too.
+"""
 
 from collections.abc import Mapping, Sequence
 from typing import Any, Self
@@ -24,42 +29,54 @@ class ScriptServer(Server):
         self.namespace = ""
         """The namespace that the script has given the current context."""
         self.edited: set[ObjectName] = set()
-        """The objects of which kubectl now owns some fields."""
+        """The objects that a command such as `kubectl patch` has edited, and so owns fields of."""
         self.written: set[tuple[str, str]] = set()
-        """The kind and the name in each write, also of unread kinds. A selector has no name."""
+        """The kind and name of each written or deleted object. With a selector, the name is ""."""
         self.corrections: Sequence[FieldCorrection] = ()
-        """What an option makes of the requests of the current line."""
+        """The changes that the tested fix makes to the requests of the current line."""
         self.helm_arguments: Mapping[int, Sequence[str]] = {}
-        """What an option adds to the Helm commands, by their lines."""
+        """The arguments that the tested fix adds to Helm commands, by line number."""
 
     def copy(self) -> Self:
         other = super().copy()
-        other.edited, other.written = set(self.edited), set(self.written)
+        other.edited = set(self.edited)
+        other.written = set(self.written)
         return other
 
     def corrected(self, name: ObjectName, document: Any) -> Any:
+        """Return the manifest of the object `name`, with the changes of the tested fix."""
         return corrected(document, name, self.corrections)
 
     def leaves_out(self, name: ObjectName) -> bool:
-        """Return whether an option drops the request for an object."""
-        return any(each.name == name and not each.path for each in self.corrections)
+        """Return whether the tested fix omits the request for an object altogether."""
+        return any(
+            correction.name == name and not correction.path for correction in self.corrections
+        )
 
     def has_read(self, kind: type[Object]) -> bool:
-        """Return whether the input has objects of a kind that every cluster has."""
+        """Return whether the input has any object of a kind.
+
+        For a kind that every cluster has, such as ServiceAccount, this shows whether it was read.
+        """
         return bool(self.first.all(kind))
 
     def may_have_written(self, name: ObjectName) -> bool:
-        """Return whether an object may no longer be as the live cluster has it."""
-        ways = (name.kind, name.name), (name.kind, ""), (Namespace.kind_name, name.namespace)
-        return not self.written.isdisjoint(ways)
+        """Return whether the script may have changed an object, or its namespace, so far."""
+        by_name = (name.kind, name.name)
+        by_selector = (name.kind, "")
+        with_namespace = (Namespace.kind_name, name.namespace)
+        return not self.written.isdisjoint((by_name, by_selector, with_namespace))
 
     def is_known_to_exist(self, kind: str, namespace: str, name: str) -> bool:
-        """Return whether an unread object is in the input, was written, or lets pods run now."""
+        """Return whether an object that snapshots do not hold, such as a Secret, is known to exist.
+
+        That is so if the script has written it, if the input has it, or if Ready pods need it.
+        """
         if (contents := self.snapshot.contents_of(kind, namespace, name)) is not None:
             return contents.exists
-        first = self.first
         if self.known.of_unread(ObjectName(kind, namespace, name)) is not None:
             return True
-        if kind == "ConfigMap" and f"{namespace}/{name}" in first.other_config_maps:
+        initial_cluster = self.first
+        if kind == "ConfigMap" and f"{namespace}/{name}" in initial_cluster.other_config_maps:
             return True
-        return RequiredObject(kind, name) in required_by_ready_pods(first, namespace)
+        return RequiredObject(kind, name) in required_by_ready_pods(initial_cluster, namespace)

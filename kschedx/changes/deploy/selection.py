@@ -1,4 +1,8 @@
-"""Selection: the objects that a kubectl command names, and how to find them in a cluster.
+"""`Selection`: the objects that a kubectl command names, and how to find them in a cluster.
+
+kubectl takes objects in many forms: `deploy/web`, `deploy web api`, `pods -l app=web`, or manifests
+with -f. This module parses them all into a list of `Named`, each a kind with or without a name, and
+the selectors that apply to those without a name.
 
 Upstream: cli-runtime pkg/resource/builder.go (v0.35.4).
 """
@@ -31,13 +35,15 @@ _SHORT_NAMES: Final = {
     "ing": "Ingress",
     "netpol": "NetworkPolicy",
 }
-_FIELDS: Final = ("metadata.name", "metadata.namespace", "spec.nodeName", "status.phase")
+"""The short names of the built-in kinds that kschedx has no Python type for."""
+_SELECTABLE_FIELDS: Final = ("metadata.name", "metadata.namespace", "spec.nodeName", "status.phase")
+"""The paths that kschedx supports in --field-selector."""
 _CATEGORIES: Final = {"all": "po rc svc ds deploy rs sts hpa cj jobs"}
 """The words that stand for several kinds, in the order in which kubectl goes through them."""
 
 
 class Selection(Record):
-    """The objects of one command."""
+    """The objects that one command names or selects."""
 
     named: tuple[Named, ...]
     namespace: str
@@ -46,27 +52,35 @@ class Selection(Record):
     fields: tuple[tuple[str, bool, str], ...] = ()
     """For each part of --field-selector: the path, whether it must be equal, and the value."""
     everywhere: bool = False
+    """Whether the command has --all-namespaces."""
 
     def namespace_of(self, named: Named, default: str) -> str:
+        """Return the namespace of the manifest, or else that of --namespace, or else `default`."""
         return named.namespace or self.namespace or default
 
     def find(self, named: Named, kind: Kind, snapshot: Snapshot, default: str) -> list[Object]:
-        """Return the objects for one of `named`. Raises RefusedError if a name does not exist."""
+        """Return the stored objects for one entry of `self.named`: one by name, or all that match.
+
+        `default` is the namespace of the context. Raises RefusedError if a name does not exist.
+        """
         namespace = self.namespace_of(named, default)
         stored = snapshot.all(kind.type)
         if named.name:
             if (item := stored.get(kind.key(named.name, namespace))) is None:
-                raise _not_found(kind, named.name, namespace, snapshot)
+                raise _not_found_error(kind, named.name, namespace, snapshot)
             return [item]
         if kind.namespaced and not self.everywhere:
             stored = snapshot.in_namespace(kind.type, namespace)
         return [stored[key] for key in sorted(stored) if self._matches(stored[key])]
 
     def _matches(self, item: Object) -> bool:
-        return self.labels.matches(item.labels) and all(
-            ((value_at(as_document(item), path) or "") == value) == equal
-            for path, equal, value in self.fields
-        )
+        if not self.labels.matches(item.labels):
+            return False
+        for path, must_be_equal, value in self.fields:
+            actual = value_at(as_document(item), path) or ""
+            if (actual == value) != must_be_equal:
+                return False
+        return True
 
 
 def selection_of(
@@ -74,30 +88,32 @@ def selection_of(
 ) -> Selection:
     """Return what the arguments `words`, the manifests and the flags of a command select.
 
-    Unless it `needs_all`, a kind alone means all its objects. Raises UsageError.
+    With `needs_all`, a kind without a name needs --all or a selector, as in `kubectl delete pods`.
+    Otherwise it means all its objects, as in `kubectl get pods`. Raises UsageError.
     """
-    selector = call.text("selector")
-    fields = call.text("field-selector")
-    is_many = bool(selector or fields or call.is_set("all"))
+    label_selector = call.text("selector")
+    field_selector = call.text("field-selector")
+    selects_many = bool(label_selector or field_selector or call.is_set("all"))
     if bool(words) == bool(manifests):
         raise NoObjectError(f"{call.name} needs either objects or files with -f")
-    named = tuple(manifests or _named(words))
-    if is_many and any(each.name for each in named):
+    objects = tuple(manifests or _parse_objects(words))
+    if selects_many and any(named.name for named in objects):
         raise UnreadableError("a name cannot be used with a selector or --all")
-    if needs_all and not is_many and not all(each.name for each in named):
+    if needs_all and not selects_many and not all(named.name for named in objects):
         raise NoObjectError(f"{call.name} needs a name, a selector or --all")
     namespace = call.text("namespace")
-    if namespace and any(each.namespace not in ("", namespace) for each in named):
+    if namespace and any(named.namespace not in ("", namespace) for named in objects):
         raise UnreadableError("a manifest has another namespace than --namespace")
-    everywhere = call.is_set("all-namespaces")
-    if everywhere and any(each.name for each in named):
+    in_all_namespaces = call.is_set("all-namespaces")
+    if in_all_namespaces and any(named.name for named in objects):
         raise UnreadableError("a name cannot be used with --all-namespaces")
-    labels = parse_selector_text(selector) if selector else EVERYTHING
-    return Selection(named, namespace, labels, tuple(_fields(fields)), everywhere)
+    labels = parse_selector_text(label_selector) if label_selector else EVERYTHING
+    fields = tuple(_parse_field_selector(field_selector))
+    return Selection(objects, namespace, labels, fields, in_all_namespaces)
 
 
-def _named(words: Sequence[str]) -> Iterator[Named]:
-    """Read "deploy/a sts/b", "deploy a b" or "deploy,sts"."""
+def _parse_objects(words: Sequence[str]) -> Iterator[Named]:
+    """Yield the objects in arguments such as "deploy/a sts/b", "deploy a b" or "deploy,sts"."""
     if any("/" in word for word in words):
         for word in words:
             kind, _, name = word.partition("/")
@@ -107,71 +123,91 @@ def _named(words: Sequence[str]) -> Iterator[Named]:
         return
     if not all(words):
         raise NoObjectError("a name is empty")
+    names = words[1:] or ("",)  # the empty name stands for all objects of a kind
     for word in words[0].split(","):
-        for kind in _CATEGORIES[word].split() if word in _CATEGORIES else [word]:
-            yield from (Named(kind_named(kind), name) for name in words[1:] or ("",))
+        kinds = _CATEGORIES[word].split() if word in _CATEGORIES else [word]
+        for kind in kinds:
+            for name in names:
+                yield Named(kind_named(kind), name)
 
 
-def _fields(text: str) -> Iterator[tuple[str, bool, str]]:
+def _parse_field_selector(text: str) -> Iterator[tuple[str, bool, str]]:
+    """Yield an entry of `Selection.fields` for each PATH=VALUE, PATH==VALUE or PATH!=VALUE."""
     for part in filter(None, text.split(",")):
-        path, equals, value = part.partition("=")
-        if not equals or path.removesuffix("!") not in _FIELDS:
-            raise UnreadableError(f"--field-selector is read only for {', '.join(_FIELDS)}")
-        yield path.removesuffix("!"), not path.endswith("!"), value.removeprefix("=")
+        left_side, equals, value = part.partition("=")
+        path = left_side.removesuffix("!")
+        if not equals or path not in _SELECTABLE_FIELDS:
+            raise UnreadableError(
+                f"--field-selector is read only for {', '.join(_SELECTABLE_FIELDS)}"
+            )
+        must_be_equal = not left_side.endswith("!")
+        yield path, must_be_equal, value.removeprefix("=")
 
 
 @cache
 def _built_in_kinds() -> dict[str, str]:
-    """Return Kubernetes' own kinds by each word that kubectl takes for them."""
-    words = dict(_SHORT_NAMES)
+    """Return a map from each spelling that kubectl accepts to the built-in kind that it means."""
+    kind_by_spelling = dict(_SHORT_NAMES)
     for _, kind in served_kinds():
-        words |= dict.fromkeys(kind_spellings(kind), kind)
-    return words
+        kind_by_spelling |= dict.fromkeys(kind_spellings(kind), kind)
+    return kind_by_spelling
 
 
 def kind_named(word: str) -> Kind | OtherKind:
-    """Return the kind that kubectl takes a word for. Raises UnreadableError."""
+    """Return the kind that a word such as "deploy" or "kafkas.strimzi.io" means to kubectl.
+
+    The result is an `OtherKind` if kschedx has no Python type for it. Raises UnreadableError.
+    """
     name, _, group = word.lower().partition(".")
     if kind := find_kind(word):
         return kind
     if name in _built_in_kinds() and not is_custom(f"{group}/v1"):
         return OtherKind(_built_in_kinds()[name], is_custom=False)
-    if "." in group:
+    if "." in group:  # the group of a custom resource always has a dot
         return OtherKind(word, is_custom=True)
-    if not group and (group := group_of_owner(full := SHORT_NAMES.get(name, name))):
-        return OtherKind(f"{full}.{group}", is_custom=True)
-    similar = closest_names(name, [w for each in ALL for w in (each.plural, *each.short)], 1)
+    if not group:
+        # The groups of some well-known custom kinds are in a table.
+        long_name = SHORT_NAMES.get(name, name)
+        if known_group := group_of_owner(long_name):
+            return OtherKind(f"{long_name}.{known_group}", is_custom=True)
+    spellings = [spelling for known in ALL for spelling in (known.plural, *known.short)]
+    similar = closest_names(name, spellings, 1)
     hint = did_you_mean(similar) or "write a custom kind with its group, as in kafkas.strimzi.io"
     raise UnreadableError(f"{shown(word)} is not a kind that kschedx knows", hint)
 
 
 def named_in(value: Any) -> Iterator[Named]:
-    """Yield the objects in one document of a manifest. Raises UnreadableError."""
+    """Yield the object in one YAML document, or each item of a List. Raises UnreadableError."""
     if isinstance(value, dict) and str(value.get("kind")).endswith("List") and "items" in value:
-        for item in value["items"] if isinstance(value["items"], list) else ():
-            yield from named_in(item)
+        if isinstance(value["items"], list):
+            for item in value["items"]:
+                yield from named_in(item)
         return
     paths = ("apiVersion", "kind", "metadata.name")
     version, kind, name = (value_at(value, path) for path in paths)
     if not name and isinstance(prefix := value_at(value, "metadata.generateName"), str):
-        name = f"{prefix}new"
+        name = f"{prefix}new"  # the API server would append a random suffix
     namespace = value_at(value, "metadata.namespace") or ""
     texts = version, kind, name, namespace
-    if not (version and kind and name and all(isinstance(each, str) for each in texts)):
+    if not (version and kind and name and all(isinstance(text, str) for text in texts)):
         raise UnreadableError(f"a manifest needs {', '.join(paths)} as texts")
     yield Named(kind_in(version, kind), name, namespace, value)
 
 
-def _not_found(kind: Kind, name: str, namespace: str, snapshot: Snapshot) -> RefusedError:
+def _not_found_error(kind: Kind, name: str, namespace: str, snapshot: Snapshot) -> RefusedError:
+    """Return the error for a missing object, with a hint at a similar name in any namespace."""
     items = snapshot.all(kind.type).values()
-    by_name = {item.name: item for item in sorted(items, key=lambda i: i.namespace == namespace)}
-    similar = [
-        each
-        if by_name[each].namespace in ("", namespace)
-        else f"{each} -n {by_name[each].namespace}"
-        for each in closest_names(name, by_name, 1)
-    ]
-    hint = did_you_mean(similar) if items else f"no {kind.plural} were read"
+    # Of several objects with one name, that in the wanted namespace comes last, and so wins.
+    in_order = sorted(items, key=lambda item: item.namespace == namespace)
+    by_name = {item.name: item for item in in_order}
+    suggestions = []
+    for similar_name in closest_names(name, by_name, 1):
+        similar_namespace = by_name[similar_name].namespace
+        if similar_namespace in ("", namespace):
+            suggestions.append(similar_name)
+        else:
+            suggestions.append(f"{similar_name} -n {similar_namespace}")
+    hint = did_you_mean(suggestions) if items else f"no {kind.plural} were read"
     return RefusedError(
         f"no {kind.kind} {kind.key(name, namespace)}", hint or None, code="no-such-object"
     )

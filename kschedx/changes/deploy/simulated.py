@@ -1,7 +1,9 @@
-"""ScriptRun: the simulation of a script, and the rollouts and drains that are its parts.
+"""Simulates a whole script, and presents the rollouts and drains in it as scenarios of their own.
 
-A part is a `Rollout` or a `Maintenance` whose every simulation runs the whole script. So it is
-analysed by the same code, whatever else the script does.
+`ScriptRun` is a script together with its cluster, and `SimulatedScript` is the result of running it
+in one order of events. A script may restart a Deployment and then drain a node. So that the usual
+code for rollouts and drains can explain each of the two, `RolloutInScript` and `DrainInScript` look
+like an ordinary `Rollout` and `Maintenance`, but run the whole script whenever they are simulated.
 """
 
 from __future__ import annotations
@@ -48,33 +50,43 @@ from kschedx.replay.simulate.unready_pods import Recovery
 from kschedx.replay.simulate.world import World
 
 _SETTLING_SECONDS: Final = 300
+"""How long `followed_by_deletion` lets the cluster settle before it deletes the pod."""
 
 
 class ScriptRun(Scenario):
-    """Commands, and the cluster that they are for."""
+    """A script that is ready to be simulated, and the cluster that it is for."""
 
     step: RunScript
+    """The simulation step that carries out the script's commands."""
     conditions: Conditions
+    """The assumptions of the simulation, such as how long pods take to start."""
     earlier: tuple[Step, ...] = ()
+    """Further steps of the simulation, which come before the script."""
     later: tuple[Step, ...] = ()
+    """Further steps of the simulation, which come once the script's new pods have settled."""
 
     @classmethod
     def of(
         cls, plane: ControlPlane, snapshot: Snapshot, script: Script, timing: Timing
     ) -> ScriptRun:
-        """Return the script with the assumptions of a drain if it has one, or else of a rollout."""
+        """Return the scenario for a script.
+
+        If the script drains a node, pods that are not Ready now are assumed to stay so, as for any
+        drain. Otherwise they are assumed to recover.
+        """
         drains = any(isinstance(command, DrainNodes) for command in script.commands)
         recovery = Recovery.NONE if drains else Recovery.FULL
         conditions = Conditions(timing, recovery=recovery, never_ready=is_bound_to_fail)
         return cls(plane, snapshot, RunScript(script, plane), conditions)
 
     def with_step(self, **fields: Any) -> Self:
+        """Return a copy in which `step` has other values for these fields."""
         return replace(self, step=replace(self.step, **fields))
 
     def amended(self, owner: Owner, amend: Callable[[Any], Any]) -> Self:
-
         def amend_any(item: Workload) -> Workload:
-            item = self.step.amend(item) if self.step.amend else item
+            if self.step.amend:  # an earlier amendment still applies
+                item = self.step.amend(item)
             return amend(item) if Owner.of(item) == owner else item
 
         return self.with_step(amend=amend_any)
@@ -85,42 +97,44 @@ class ScriptRun(Scenario):
 
     def followed_by(self, items: Sequence[Object]) -> Self:
         """Return the script with one more command, which stores these objects."""
-        last = StoreObjects(line=self.step.script.commands[-1].line, verb="apply", items=items)
-        return self.with_step(afterwards=(*self.step.afterwards, last))
+        store = StoreObjects(line=self.step.script.commands[-1].line, verb="apply", items=items)
+        return self.with_step(afterwards=(*self.step.afterwards, store))
 
     def followed_by_deletion(self, pod: Pod) -> Self:
         """Return the script with commands that delete a pod, once everything has settled."""
         line = self.step.script.commands[-1].line
         selection = Selection((Named.of(pod),), "")
         wait = Sleep(line=line, verb="sleep", seconds=_SETTLING_SECONDS)
-        last = DeleteObjects(line=line, verb="delete", selection=selection, waits=False)
-        return self.with_step(afterwards=(*self.step.afterwards, wait, last))
+        deletion = DeleteObjects(line=line, verb="delete", selection=selection, waits=False)
+        return self.with_step(afterwards=(*self.step.afterwards, wait, deletion))
 
     def simulate(self, choices: Choices | None = None) -> SimulatedScript:
+        # The empty Apply only records the moment at which the change begins.
         steps = *self.earlier, Apply(()), self.step, SettleNewPods(), *self.later
-        result = run(
-            self.control_plane, self.snapshot, Change(steps, conditions=self.conditions), choices
-        )
+        change = Change(steps, conditions=self.conditions)
+        result = run(self.control_plane, self.snapshot, change, choices)
         simulated = SimulatedScript(self, result)
         world = result.world
         if not any(end.changes or end.is_stuck for end in simulated.ends):
-            world.not_checked.clear()  # what goes on in the cluster is not the script's doing
+            # The script changes nothing, so what is unknown about the cluster does not affect it.
+            world.not_checked.clear()
             return simulated
-        started = {event.workload for event in world.events if event.code == "ready"}
-        touched = (each.owner for each in result.effects if each.owner in started)
-        # A workload that is stuck stays so, whatever else its pods might meet.
-        doubt_new_pods(world, (each for each in touched if each not in simulated.unfinished))
+        with_started_pods = {event.workload for event in world.events if event.code == "ready"}
+        affected = (effect.owner for effect in result.effects if effect.owner in with_started_pods)
+        # Real pods may fare worse than simulated ones. That does not matter for a workload that is
+        # stuck anyway.
+        doubt_new_pods(world, (owner for owner in affected if owner not in simulated.unfinished))
         set_aside_undecided(world)
         return simulated
 
     def whole(self, part: Simulated) -> SimulatedScript:
-        """Return the run of all commands, for a run that may have ended with a stuck one."""
+        """Return the simulation of all commands, given one that `until` may have cut short."""
         simulated = SimulatedScript(self, part.result)
-        is_cut = self.step.ends_with and self.step.ends_with(simulated.ends[-1])
-        script = self.with_step(ends_with=None)
-        if is_cut and simulated.ends[-1].command is not simulated.commands[-1]:
-            return script.simulate(part.world.choices.repeat())
-        return replace(simulated, scenario=script)
+        was_cut_short = self.step.ends_with and self.step.ends_with(simulated.ends[-1])
+        full_script = self.with_step(ends_with=None)
+        if was_cut_short and simulated.ends[-1].command is not simulated.commands[-1]:
+            return full_script.simulate(part.world.choices.repeat())
+        return replace(simulated, scenario=full_script)
 
 
 class SimulatedScript(Record, dict=True):
@@ -134,27 +148,27 @@ class SimulatedScript(Record, dict=True):
         return self.result.world
 
     @cached_property
-    def _end(self) -> ScriptEnd:
+    def _script_end(self) -> ScriptEnd:
         return next(end for end in self.result.ends if isinstance(end, ScriptEnd))
 
     @property
     def commands(self) -> Sequence[Command]:
-        """All commands after expansion, with those that bash skips."""
-        return self._end.commands
+        """All commands after loops and variables are expanded, with those that bash skips."""
+        return self._script_end.commands
 
     @property
     def ends(self) -> list[CommandEnd]:
-        """How each command has ended, without those that bash skips."""
-        return self._end.ends
+        """The result of each command that was carried out, or of each of its parts."""
+        return self._script_end.ends
 
     @property
     def has_lines(self) -> bool:
-        """Whether its commands are on several lines."""
+        """Whether the script's commands are on several lines."""
         return self.commands[0].line != self.commands[-1].line
 
     @property
     def writes(self) -> list[Write]:
-        """All writes, also to objects that the simulation does not hold."""
+        """All writes, also to objects that the simulation does not track, such as Secrets."""
         return [write for end in self.ends for write in end.writes]
 
     @property
@@ -164,14 +178,18 @@ class SimulatedScript(Record, dict=True):
 
     @property
     def may_roll_out(self) -> list[Object]:
-        """The workloads that get no new pods, unless a field changes that the input lacks."""
-        rolled = {write.name for write in self.writes if write.starts_rollout}
-        hiding = {w.name: w.item for w in self.writes if w.may_hide_rollout}
-        return [item for name, item in hiding.items() if name not in rolled]
+        """The written workloads that seem to get no new pods, but may roll out after all.
+
+        The input lacks some of their fields, such as `env`, so a change of those would not show.
+        """
+        rolling_out = {write.name for write in self.writes if write.starts_rollout}
+        uncertain = {write.name: write.item for write in self.writes if write.may_hide_rollout}
+        return [item for name, item in uncertain.items() if name not in rolling_out]
 
     @property
     def deferred(self) -> Mapping[ObjectName, Write]:
-        return self._end.deferred
+        """The writes whose pods are simulated only after the script, such as that of a CronJob."""
+        return self._script_end.deferred
 
     @cached_property
     def effects(self) -> tuple[Effect, ...]:
@@ -182,7 +200,7 @@ class SimulatedScript(Record, dict=True):
 
     @cached_property
     def subjects(self) -> list[Owner]:
-        """The workloads that the commands change, in that order, but for those that Kueue holds."""
+        """The workloads that the commands change, in order, without those that are `deferred`."""
         owners = dict.fromkeys(owner for end in self.ends for owner in end.subjects)
         return [owner for owner in owners if ObjectName(*owner) not in self.deferred]
 
@@ -204,11 +222,14 @@ class SimulatedScript(Record, dict=True):
 
     @property
     def has_unknown_help(self) -> bool:
-        """Whether a command that is not simulated may let a stuck one complete."""
+        """Whether a command whose effect is not simulated may let a stuck command complete."""
         return any(end.request.is_undecided and end.awaited is None for end in self.ends)
 
     def until(self, is_last: Callable[[CommandEnd], bool]) -> SimulatedScript:
-        """Return the same simulation without the commands after the first that `is_last`."""
+        """Return this simulation, cut short after the first command for which `is_last` is true.
+
+        If commands follow that one, the script is simulated again, in the same order of events.
+        """
         script = self.scenario.with_step(ends_with=is_last)
         if any(map(is_last, self.ends[:-1])):
             return script.simulate(self.world.choices.repeat())
@@ -216,43 +237,56 @@ class SimulatedScript(Record, dict=True):
 
     @cached_property
     def rollouts(self) -> dict[Owner, SimulatedRollout]:
-        """The rollouts. One for which a command waits in vain is seen as that command leaves it."""
-        found = {}
+        """The rollout of each changed workload.
+
+        If a command waits in vain for a rollout, that rollout is shown as it is when the wait ends.
+        A later command, such as a rollback, would otherwise hide why it is stuck.
+        """
+        rollouts = {}
         for owner in self.subjects:
-            if rollout := self.until(partial(_waits_in_vain, owner))._as_rollout(owner):
-                found[owner] = rollout
-        return found
+            run_so_far = self.until(partial(_waits_in_vain, owner))
+            if rollout := run_so_far._as_rollout(owner):
+                rollouts[owner] = rollout
+        return rollouts
 
     @cached_property
     def drain(self) -> SimulatedMaintenance | None:
-        """The drains as one, up to the first that gets stuck; None if there is none."""
+        """The script's drains, merged into one, up to the first stuck one; None without any."""
         return self.until(attrgetter("is_stuck_drain")).as_drain()
 
     def _as_rollout(self, owner: Owner) -> SimulatedRollout | None:
+        """Return this run as the rollout of one workload.
+
+        Return None if the script does not change the workload, deletes it, or if its kind has no
+        rollouts.
+        """
         script = self.scenario
-        stored = self.world.store.workloads
-        if owner not in self.subjects or not isinstance(item := stored.get(owner), Rollable):
+        workloads = self.world.store.workloads
+        if owner not in self.subjects:
             return None
-        part = RolloutInScript(
+        workload = workloads.get(owner)
+        if not isinstance(workload, Rollable):
+            return None
+        rollout = RolloutInScript(
             script.control_plane,
             script.snapshot,
-            (item,),
+            (workload,),
             script.conditions.timing,
             recovery=script.conditions.recovery,
             arrivals=script.conditions.arrivals,
-            also=tuple(filter(None, map(stored.get, self.subjects))),
+            also=tuple(filter(None, map(workloads.get, self.subjects))),
             script=script,
         )
-        return SimulatedRollout(part, self.result)
+        return SimulatedRollout(rollout, self.result)
 
     def as_drain(self) -> SimulatedMaintenance | None:
-        """Return all drains of this run as one, with the options of the last."""
+        """Return all drains of this run as one, with the options of the last; None without any."""
         script = self.scenario
         drains = [end.drain for end in self.ends if end.drain]
         if not drains:
             return None
-        last_plan, last = drains[-1]
-        part = DrainInScript(
+        last_plan, last_drain = drains[-1]
+        maintenance = DrainInScript(
             script.control_plane,
             script.snapshot,
             tuple(dict.fromkeys(name for plan, _ in drains for name in plan.nodes)),
@@ -263,27 +297,29 @@ class SimulatedScript(Record, dict=True):
             written=last_plan.options,
         )
         return SimulatedMaintenance(
-            part,
+            maintenance,
             self.result,
             tuple(node for _, end in drains for node in end.drained),
             tuple(step for _, end in drains for step in end.steps),
-            last.operators,
+            last_drain.operators,
             frozenset().union(*(end.unfinished for _, end in drains)),
             tuple(dict.fromkeys(doubt for _, end in drains for doubt in end.doubts)),
         )
 
 
 def _waits_in_vain(owner: Owner, end: CommandEnd) -> bool:
+    """Return whether a command has waited for the workload `owner` without success."""
     return end.awaited is not None and Owner.of(end.awaited) == owner
 
 
 class RolloutInScript(Rollout, kw_only=True):
-    """The rollout of one workload that a script changes."""
+    """The rollout of one workload that a script changes. Simulating it runs the whole script."""
 
     script: ScriptRun
 
     @property
-    def _script(self) -> ScriptRun:
+    def _adjusted_script(self) -> ScriptRun:
+        """The script, with the cluster, the assumptions and the extra steps of this rollout."""
         return replace(
             self.script,
             snapshot=self.snapshot,
@@ -293,29 +329,38 @@ class RolloutInScript(Rollout, kw_only=True):
         )
 
     def changes_other_objects(self, result: Result) -> bool:
-        requests = (end.request for end in SimulatedScript(self.script, result).ends)
-        others = (w for each in requests for w in each.sent if w.name != ObjectName(*self.owner))
-        return not all(write.is_unchanged for write in others)
+        for end in SimulatedScript(self.script, result).ends:
+            for write in end.request.sent:
+                if write.name != ObjectName(*self.owner) and not write.is_unchanged:
+                    return True
+        return False
 
     def _run(self, choices: Choices | None) -> Result:
-        result = self._script.simulate(choices).result
-        if self.owner not in result.world.store.workloads:  # the script has taken another way
+        result = self._adjusted_script.simulate(choices).result
+        # In this order of events, the script may have taken a course that leaves no such workload.
+        # A rollout needs one, so it is applied afterwards.
+        if self.owner not in result.world.store.workloads:
             return result.continue_with(Apply((self.steps[-1],)), Settle())
         return result
 
     def whole(self, part: Simulated) -> Simulated:
-        return self._script.whole(part)
+        return self._adjusted_script.whole(part)
 
 
 class DrainInScript(Maintenance, kw_only=True):
-    """The drains of a script."""
+    """All drains of a script, as one. Simulating it runs the whole script."""
 
     script: ScriptRun
     written: DrainOptions
-    """The options that the script states. The commands that have them get `options` instead."""
+    """The kubectl options as the script states them.
+
+    A fix may give this drain other `options`. They replace those of each command that has
+    `written`.
+    """
 
     @property
-    def _script(self) -> ScriptRun:
+    def _adjusted_script(self) -> ScriptRun:
+        """The script, with the cluster, the assumptions and the options of this drain."""
         conditions = replace(
             self.script.conditions,
             timing=self.timing,
@@ -326,23 +371,29 @@ class DrainInScript(Maintenance, kw_only=True):
         return script.with_step(amend_drain=self._amend)
 
     def _amend(self, plan: Maintenance) -> Maintenance:
-        if earlier := self.script.step.amend_drain:
-            plan = earlier(plan)
+        """Return the plan of one drain command, with the settings of this merged drain."""
+        if earlier_amendment := self.script.step.amend_drain:
+            plan = earlier_amendment(plan)
         if plan.options == self.written:
             plan = replace(plan, options=self.options)
+        # An order of the nodes, or a way to replace them, only fits a command that drains them all.
         if set(plan.nodes) == set(self.nodes):
             plan = replace(plan, nodes=self.nodes, replacement=plan.replacement or self.replacement)
+        # The preparations, such as scaling a workload up, come before the drain of the first node.
         if self.nodes[0] in plan.nodes:
-            first = *plan.first, *self.first
-            plan = replace(plan, first=first, after_taint_evictions=self.after_taint_evictions)
+            preparations = *plan.first, *self.first
+            plan = replace(
+                plan, first=preparations, after_taint_evictions=self.after_taint_evictions
+            )
         return plan
 
     def simulate(self, choices: Choices | None = None) -> SimulatedMaintenance:
-        simulated = self._script.simulate(choices)
-        if (drain := simulated.as_drain()) is None:  # the script has taken another way
+        simulated = self._adjusted_script.simulate(choices)
+        drain = simulated.as_drain()
+        if drain is None:  # in this order of events, the script does not get to a drain
             operators = Operators(simulated.result.simulation, ())
             return SimulatedMaintenance(self, simulated.result, (), (), operators, frozenset())
         return replace(drain, maintenance=self)
 
     def whole(self, part: Simulated) -> Simulated:
-        return self._script.whole(part)
+        return self._adjusted_script.whole(part)

@@ -1,7 +1,11 @@
-"""RunScript: the step that carries out the commands of a script, one after the other.
+"""`RunScript`: the simulation step that carries out the commands of a script, one after the other.
 
-Between two commands, controllers and scheduler react, but no pod starts or stops. Only the commands
-that wait let time pass.
+Each command first sends its requests to the simulated API server. The accepted writes then go into
+the simulated cluster, and the command waits or drains if it has to. Between two commands,
+controllers and scheduler react, but no pod starts or stops. Only the commands that wait let time
+pass.
+
+To test a fix, kschedx runs the script again with changes, which are fields of `RunScript`.
 """
 
 from collections.abc import Callable, Mapping, Sequence
@@ -46,38 +50,46 @@ from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.run import snapshot_of
 from kschedx.replay.simulate.simulation import Simulation
 
-_AS_KARPENTER: Final = DrainOptions(ignore_daemonsets=True, delete_emptydir_data=True, force=True)
+_KARPENTER_DRAIN_OPTIONS: Final = DrainOptions(
+    ignore_daemonsets=True, delete_emptydir_data=True, force=True
+)
+"""The kubectl options that stand for Karpenter's drain of a node that is being deleted."""
 
 
 class CommandEnd(Record):
-    """How one command has ended."""
+    """How one command has ended, or one part of a command, such as the wait of `helm upgrade`."""
 
     command: Command
     request: Request
     subjects: tuple[Owner, ...] = ()
-    """The workloads that it changes on purpose."""
+    """The workloads that the command changes on purpose."""
     awaited: Object | None = None
-    """The object for which it waits in vain."""
+    """The object for which the command waits in vain; None if no wait is stuck."""
     drain: tuple[Maintenance, DrainEnd] | None = None
+    """The plan and the result of the drain; None if the command drains no node."""
     gives_up: bool = False
-    """Whether it fails after a time if it is stuck. Otherwise the script never goes on."""
+    """Whether a stuck command fails after a timeout. Otherwise the script never goes on."""
     overrun: tuple[Seconds, Seconds] | None = None
-    """How long it takes and its timeout, if that is shorter."""
+    """For a wait that succeeds only after its timeout, the time it takes and that timeout."""
     whole: Command | None = None
-    """The command of the script of which `command` is a part, usually the only one."""
+    """The command of the script of which `command` is a part. Usually the two are the same."""
 
     @property
     def refusal(self) -> KschedxError | None:
+        """The first error with which the command is refused; None if there is none."""
         return next(iter(self.request.refusals), None)
 
     @property
     def writes(self) -> list[Write]:
-        """Its writes, also to objects that the simulation does not hold."""
+        """The command's writes, also to objects that the simulation does not track."""
         return [*self.request.writes, *self.request.other_writes]
 
     @property
     def is_stuck_drain(self) -> bool:
-        return self.drain is not None and not all(node.drained for node in self.drain[1].drained)
+        if self.drain is None:
+            return False
+        _, drain_end = self.drain
+        return not all(node.drained for node in drain_end.drained)
 
     @property
     def is_stuck(self) -> bool:
@@ -89,36 +101,47 @@ class CommandEnd(Record):
 
     @property
     def changes(self) -> bool:
-        """Whether it has changed anything that pods depend on."""
-        takes_away = any(each.may_lack_any for each in self.request.rewritten.values())
-        return bool(self.drain or self.subjects or takes_away or self.request.changes)
+        """Whether the command has changed anything that pods depend on."""
+        may_remove_config = any(
+            contents.may_lack_any for contents in self.request.rewritten.values()
+        )
+        return bool(self.drain or self.subjects or may_remove_config or self.request.changes)
 
 
 class ScriptEnd(Record):
     """How a script has ended."""
 
     commands: Sequence[Command]
-    """All commands after expansion, with those that bash does not run."""
+    """All commands after loops and variables are expanded, with those that bash does not run."""
     ends: list[CommandEnd]
     deferred: Mapping[ObjectName, Write]
-    """The writes whose pods are simulated after the script, each from its first version."""
+    """The writes whose pods are simulated only after the script, such as that of a CronJob.
+
+    Several writes of one object are merged, so that `old` is the version before the first.
+    """
 
 
 class RunScript(Step):
-    """Carry out commands as bash does."""
+    """Carries out the commands of a script in the order in which bash would."""
 
     script: Script
     plane: ControlPlane
+    """The models of the cluster's scheduler and of its other components."""
     ends_with: Callable[[CommandEnd], bool] | None = None
-    """The function that ends the script early, to show the cluster as a stuck command leaves it."""
+    """A function that returns True for the command after which to stop early.
+
+    It serves to show the cluster as a stuck command leaves it.
+    """
     amend: Callable[[Workload], Workload] | None = None
-    """What an option makes of each workload that is written."""
+    """A function with which a fix changes each workload that the script writes."""
     amend_drain: Callable[[Maintenance], Maintenance] | None = None
+    """A function with which a fix changes the plan of each drain."""
     afterwards: tuple[Command, ...] = ()
-    """The commands that an option adds at the end."""
+    """The commands that a fix adds at the end."""
     corrections: Sequence[FieldCorrection] = ()
+    """The fields that a fix changes in the script's requests, and the requests that it omits."""
     helm_arguments: Mapping[int, Sequence[str]] = field(default_factory=dict)
-    """What an option adds to the Helm commands, by their lines."""
+    """The arguments that a fix adds to Helm commands, by line number."""
 
     def perform(self, simulation: Simulation) -> ScriptEnd:
         runner = _SimulatingRunner(self, simulation)
@@ -129,6 +152,7 @@ class RunScript(Step):
         return runner.finish()
 
     def carry_out(self, command: Command, request: Request, simulation: Simulation) -> CommandEnd:
+        """Put the writes of a sent command into the simulation, and then do its wait or drain."""
         writer = self._write(command, request, simulation)
         end = CommandEnd(command, request, tuple(writer.subjects))
         match command:
@@ -146,38 +170,44 @@ class RunScript(Step):
         return end
 
     def _write(self, command: Command, request: Request, simulation: Simulation) -> Writer:
-        grace = command.grace_seconds if isinstance(command, DeleteObjects) else None
-        writer = Writer(simulation, request, grace, self.amend)
+        """Make a command's changes in the simulation. The result lists what they affect."""
+        grace_seconds = command.grace_seconds if isinstance(command, DeleteObjects) else None
+        writer = Writer(simulation, request, grace_seconds, self.amend)
         changes = request.changes
         # kubectl deletes pods one by one, so the first may be replaced before the last is deleted.
-        pods_deleted = sum(w.new is None and isinstance(w.item, Pod) for w in changes)
-        is_slow = pods_deleted > 1 and simulation.world.choose(2) == 1
+        # Both orders of events are possible, and `choose` picks one for this simulation.
+        pods_deleted = sum(write.new is None and isinstance(write.item, Pod) for write in changes)
+        reacts_between_writes = pods_deleted > 1 and simulation.world.choose(2) == 1
         for write in changes:
             try:
                 writer.write(write)
             except RefusedError as error:
                 request.refusals.append(error)
-            if is_slow:
-                Settle(lambda _: True).perform(simulation)
+            if reacts_between_writes:
+                _let_controllers_react(simulation)
         writer.write_unread()
-        Settle(lambda _: True).perform(simulation)
+        _let_controllers_react(simulation)
         return writer
 
     def _finish_deletion(
         self, end: CommandEnd, command: DeleteObjects, writer: Writer
     ) -> CommandEnd:
+        """Wait until the deleted objects are gone, if the command does so."""
         simulation = writer.simulation
         deleted = [write.item for write in end.request.writes]
-        if writer.leaving_nodes:
-            end = self._drain(end, writer.leaving_nodes, _AS_KARPENTER, simulation)
-            for name in () if end.is_stuck else writer.leaving_nodes:
-                RemoveNode(name).perform(simulation)
+        if writer.leaving_nodes:  # Karpenter's finalizer keeps these nodes until they are drained
+            end = self._drain(end, writer.leaving_nodes, _KARPENTER_DRAIN_OPTIONS, simulation)
+            if not end.is_stuck:
+                for name in writer.leaving_nodes:
+                    RemoveNode(name).perform(simulation)
             return replace(end, gives_up=bool(command.timeout) or not command.waits)
         if not command.waits:
             return end
+        # A claim or a volume stays as long as it is in use.
         awaited: list[Object] = [
-            i for i in deleted if isinstance(i, PersistentVolume | PersistentVolumeClaim)
+            item for item in deleted if isinstance(item, PersistentVolume | PersistentVolumeClaim)
         ]
+        # By default, kubectl does not wait for the pods of a deleted workload.
         if command.in_foreground or any(isinstance(item, Pod | Namespace) for item in deleted):
             awaited += (live.pod for live in writer.leaving)
         return self._wait(end, awaited, "delete", command.timeout or None, simulation)
@@ -185,13 +215,16 @@ class RunScript(Step):
     def _drain(
         self, end: CommandEnd, names: Sequence[str], options: DrainOptions, simulation: Simulation
     ) -> CommandEnd:
+        """Drain the nodes with these names, and return `end` with the result."""
         world = simulation.world
         nodes = tuple(dict.fromkeys(names))
-        if new := [name for name in nodes if name not in world.initial.cluster.nodes]:
-            end.request.doubt(f"the drain of the new node {new[0]} is not simulated")
+        if new_nodes := [name for name in nodes if name not in world.initial.cluster.nodes]:
+            end.request.doubt(f"the drain of the new node {new_nodes[0]} is not simulated")
             return end
         plan = Maintenance(self.plane, world.initial.snapshot, nodes, options, timing=world.timing)
-        plan = self.amend_drain(plan) if self.amend_drain else plan
+        if self.amend_drain:
+            plan = self.amend_drain(plan)
+        # kubectl returns when the old pods are gone, and does not wait for their replacements.
         drain = Drain(plan, settles=False).perform(simulation)
         gives_up = all(node.ending != "waits" for node in drain.drained)
         return replace(end, drain=(plan, drain), gives_up=gives_up)
@@ -204,24 +237,30 @@ class RunScript(Step):
         timeout: Seconds | None,
         simulation: Simulation,
     ) -> CommandEnd:
+        """Let time pass until each item meets the condition, and return `end` with the result.
+
+        `condition` and `timeout` are as in `WaitFor`.
+        """
         world = simulation.world
-        start = simulation.world.now
+        start = world.now
         request = end.request
         for item in items:
-            if (holds := awaited_state(item, condition, simulation, self.plane)) is None:
+            is_met = awaited_state(item, condition, simulation, self.plane)
+            if is_met is None:
                 request.doubt(f"a wait for {ObjectName.of(item)} is not simulated")
                 continue
-            if timeout == 0 and not holds(world):
+            if timeout == 0 and not is_met(world):
                 request.refusals.append(
                     RefusedError("it looks only once with --timeout=0, and that is too early")
                 )
                 return end
-            Settle(holds).perform(simulation)
-            if not holds(world):
+            Settle(is_met).perform(simulation)
+            if not is_met(world):
+                # The wait is stuck. The next command, if any, starts when the time is up.
                 limit = timeout or _progress_deadline(item, condition)
                 Wait(max(start + limit - world.now, 0)).perform(simulation)
                 return replace(end, awaited=item, gives_up=bool(limit))
-        # How long pods take is assumed, so the script goes on as if they were in time.
+        # The times that pods take are only assumed, so a late success does not fail the command.
         if timeout and world.now - start > timeout:
             return replace(end, overrun=(world.now - start, timeout))
         return end
@@ -241,47 +280,58 @@ class _SimulatingRunner(Runner):
 
     def run(self, command: Command) -> bool:
         self._commands.append(command)
-        first = len(self._ends)
+        first_part = len(self._ends)
         if not self.has_stopped:
             self.has_stopped = not self._run_parts(command)
-        return not any(end.fails for end in self._ends[first:])
+        return not any(end.fails for end in self._ends[first_part:])
 
     def skip(self, command: Command) -> None:
         self._commands.append(command)
 
     def refuse(self, line: int, error: KschedxError) -> None:
-        # It is not raised here, where it would also end the trial of an option.
+        # The error is only recorded, because raising it would also abort the test of a fix.
         if not self.has_stopped:
             self.run(UnreadLine(line=line, verb="", error=error))
         self.has_stopped = True
 
     def server(self) -> ScriptServer:
-        now = snapshot_of(self._world, self._world.store.pods.objects())
-        namespace = self._server.namespace or now.context_namespace
-        self._server.snapshot = replace(now, context_namespace=namespace)
+        current = snapshot_of(self._world, self._world.store.pods.objects())
+        namespace = self._server.namespace or current.context_namespace
+        self._server.snapshot = replace(current, context_namespace=namespace)
         return self._server
 
     def finish(self) -> ScriptEnd:
-        return ScriptEnd(self._commands, self._ends, _deferred(self._ends))
+        return ScriptEnd(self._commands, self._ends, _collect_deferred_writes(self._ends))
 
     def _run_parts(self, command: Command) -> bool:
-        """Carry out one command. Return False if the script stops in it."""
+        """Carry out each part of one command. Return False if the script cannot go on after it."""
         step = self._step
         ends = self._ends
-        self._server.corrections = [each for each in step.corrections if each.line == command.line]
+        self._server.corrections = [
+            correction for correction in step.corrections if correction.line == command.line
+        ]
         parts = command.parts(Progress(self.server, lambda: ends[-1].fails))
         for position, part in enumerate(parts):
-            request = part.send(self.server() if part.selection.named else self._server)
-            if position == 0:
+            # `server()` takes a new snapshot, which only a part that names objects needs.
+            server = self.server() if part.selection.named else self._server
+            request = part.send(server)
+            if position == 0:  # the flags from kuberc are reported once for the whole command
                 notes = [*request.notes, *command.defaults.notes]
                 doubts = [*request.doubts, *command.defaults.doubts]
                 request = replace(request, notes=notes, doubts=doubts)
             end = replace(step.carry_out(part, request, self._simulation), whole=command)
             ends.append(end)
             hangs = (end.is_stuck and not end.gives_up) or not self._world.settled
-            if hangs or request.never_ends or (step.ends_with is not None and step.ends_with(end)):
+            if hangs or request.never_ends:
+                return False
+            if step.ends_with is not None and step.ends_with(end):
                 return False
         return True
+
+
+def _let_controllers_react(simulation: Simulation) -> None:
+    """Run the controllers and the scheduler until they are idle, without advancing the clock."""
+    Settle(lambda _: True).perform(simulation)
 
 
 def _progress_deadline(item: Object, condition: str) -> Seconds:
@@ -291,19 +341,33 @@ def _progress_deadline(item: Object, condition: str) -> Seconds:
     return value_at(as_document(item), "spec.progressDeadlineSeconds") or 0
 
 
-def _deferred(ends: Sequence[CommandEnd]) -> dict[ObjectName, Write]:
-    """Return the deferred writes. One that may affect a later command is a doubt instead."""
-    found: dict[ObjectName, Write] = {}
+def _collect_deferred_writes(ends: Sequence[CommandEnd]) -> dict[ObjectName, Write]:
+    """Return the writes whose pods are simulated after the script, such as that of a CronJob.
+
+    If such pods could affect a later command, simulating them afterwards would be wrong. The write
+    then becomes a doubt of its command instead.
+    """
+    deferred: dict[ObjectName, Write] = {}
     for position, end in enumerate(ends):
-        later = (each for each in ends[position:] if each.whole is not end.whole)
-        is_last = not any(e.drain or e.subjects or isinstance(e.command, WaitFor) for e in later)
+        later_ends = (other for other in ends[position:] if other.whole is not end.whole)
+        may_affect_later = any(map(_depends_on_pods, later_ends))
         for write in end.request.changes:
-            first = found.pop(write.name, None)
-            if write.new is None or not (first or is_deferred(write)):
+            earlier_write = deferred.pop(write.name, None)
+            if write.new is None or not (earlier_write or is_deferred(write)):
                 continue
-            if is_last or (isinstance(write.new, PodOwner) and write.new.runs_on_schedule):
-                found[write.name] = replace(write, old=first.old) if first else write
+            # The next run of a CronJob is always taken to come after the script.
+            is_cron_job = isinstance(write.new, PodOwner) and write.new.runs_on_schedule
+            if may_affect_later and not is_cron_job:
+                end.request.doubt(
+                    f"what {write.name} does to pods during the later commands is not simulated"
+                )
+            elif earlier_write:
+                deferred[write.name] = replace(write, old=earlier_write.old)
             else:
-                clause = f"what {write.name} does to pods during the later commands"
-                end.request.doubt(f"{clause} is not simulated")
-    return found
+                deferred[write.name] = write
+    return deferred
+
+
+def _depends_on_pods(end: CommandEnd) -> bool:
+    """Return whether a command drains, changes a workload or waits, which other pods can affect."""
+    return bool(end.drain or end.subjects) or isinstance(end.command, WaitFor)

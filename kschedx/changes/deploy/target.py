@@ -1,4 +1,10 @@
-"""Target: a workload that a change writes, compared with its version in the cluster."""
+"""`Target`: a workload that a change writes, together with its version in the cluster.
+
+To say what applying some manifests would do, kschedx makes one target for each workload or bare pod
+in them. Comparing the two versions shows whether the workload is new, is scaled up, rolls out new
+pods, or needs no new pod. The functions here answer further questions about a target, such as
+whether only its images change, and what would keep its pods from starting.
+"""
 
 from __future__ import annotations
 
@@ -33,23 +39,29 @@ if TYPE_CHECKING:
     from kschedx.replay.simulate.world import World
 
 MAX_ROLLOUTS_WITH_ARRIVALS: Final = 3
-"""With more rollouts in one change, none is tried with new pods that arrive meanwhile."""
+"""The most rollouts in a change for which kschedx tests whether other new pods take their room."""
+
 WorkloadDifference = Literal["new", "scaled", "changed", "same"]
 
 
 NEW: Final = "new"
+"""The workload is created."""
 
 
 SCALED: Final = "scaled"
+"""The workload gets more replicas, and keeps its pods."""
 
 
 CHANGED: Final = "changed"
+"""The workload rolls out, so its pods are replaced."""
 
 
 SAME: Final = "same"
+"""The workload needs no new pod. It may still differ, such as by having fewer replicas."""
 
 
 WITH_PODS: Final[tuple[type[Object], ...]] = (*WORKLOADS, Pod)
+"""The kinds that can be targets: all workloads, and Pod."""
 
 
 class Target(Record):
@@ -65,8 +77,10 @@ class Target(Record):
     For a CronJob, this names the CronJob itself, while `item` is the Job of its next run.
     """
     place: Source | None
+    """The file and line of the manifest; None if they are not known."""
     change: WorkloadDifference
     refused: tuple[InvalidField, ...] = ()
+    """The API server's refusals of values that conflict with the stored object or each other."""
     overwrites: tuple[str, ...] = ()
     """The fields that another field manager has set and that the manifest changes."""
     conflicts: str = ""
@@ -74,17 +88,17 @@ class Target(Record):
     replaces: Object | None = None
     """The object in the cluster that is deleted so that this one can be created in its place."""
     unread: Owner | None = None
-    """The custom workload that was not read, although it decides how this one rolls out."""
+    """The custom workload that decides how this workload rolls out, if that was not read."""
     scaling: Scaling | None = None
     """What an autoscaler does with the replicas. `item` has the number that it ends at."""
     reload: ObjectName | None = None
-    """The ConfigMap or Secret for whose change Reloader restarts it."""
+    """The ConfigMap or Secret whose change makes Stakater's Reloader restart the workload."""
     stored_cron_job: Object | None = None
     """For the next run of a CronJob, that CronJob before the change; None if it is created."""
 
     @classmethod
     def of(cls, item: Object, before: Object | None) -> Self:
-        """Return a written workload that no manifest has."""
+        """Return the target for a written workload, without any facts about its manifest."""
         return cls(item, before, ObjectName.of(item), None, difference_of(before, item))
 
     @property
@@ -93,7 +107,7 @@ class Target(Record):
 
     @property
     def is_autoscaled(self) -> bool:
-        """Whether its number of replicas is that of an autoscaler, and not the written one."""
+        """Whether the number of replicas in `item` is an autoscaler's, and not the applied one."""
         return self.scaling is not None and self.scaling.final != self.scaling.applied
 
     @property
@@ -110,19 +124,21 @@ class Target(Record):
 
     @property
     def rollable(self) -> Rollable | None:
+        """The workload, if its kind has rollouts and all that controls them was read; else None."""
         return None if self.unread else as_rollable(self.item)
 
     @property
     def dip(self) -> int | None:
-        """The replicas that the apply leaves until the autoscaler raises them; None without."""
+        """The replicas from the apply until an autoscaler raises them again; None if none drop."""
         return self.scaling.dip if self.scaling else None
 
     def pods_in(self, world: World) -> list[LivePod]:
+        """Return the target's pods in a simulated cluster."""
         if self.is_bare_pod:
             return list(world.store.pods.with_keys([key_of(self.item)]))
         pods = world.store.pods_of_workload(self.owner)
         if self.workload and self.workload.named_pods and self.before is None:
-            # The resource may own running pods too, which are no part of this workload.
+            # An operator's resource may also own running pods that are no part of this workload.
             names = {pod.name for pod in self.workload.named_pods}
             return [live for live in pods if live.pod.name in names]
         return pods
@@ -130,7 +146,7 @@ class Target(Record):
     @property
     def why_not_simulated(self) -> str:
         """The reason why the target's pods cannot be simulated; empty if they can."""
-        # Not at the top: `why` needs this module, and mostly not the simulator.
+        # Imported here for a fast start: `kschedx why` needs this module, but rarely the simulator.
         from kschedx.replay.simulate.controllers.kinds import why_not_simulated
 
         if self.unread:
@@ -144,22 +160,23 @@ def workloads_of(targets: Iterable[Target]) -> list[Workload]:
 
 
 def difference_of(before: Object | None, item: Object) -> WorkloadDifference:
-    """Return how a written workload differs from the stored one."""
+    """Return how the written workload `item` differs from the stored one, `before`."""
     if before is None:
         return NEW
     if item is before:
         return SAME
     if templates_of(before) != templates_of(item):
+        # A kind without rollouts, such as a ReplicaSet, keeps its pods if the template changes.
         return CHANGED if as_rollable(item) is not None else SAME
     old = as_rollable(before)
     new = as_rollable(item)
     if old and new and old.first_ordinal != new.first_ordinal:
-        return CHANGED
+        return CHANGED  # a StatefulSet then needs pods with other names
     if _is_rolling(before) and strategy_of(before) != strategy_of(item):
         return CHANGED  # pods that a pause, a partition or OnDelete has kept may go now
-    was = replicas_of(before)
-    now = replicas_of(item)
-    return SCALED if now > was else SAME
+    old_replicas = replicas_of(before)
+    new_replicas = replicas_of(item)
+    return SCALED if new_replicas > old_replicas else SAME
 
 
 def _is_rolling(item: Object) -> bool:
@@ -182,12 +199,16 @@ def only_grows(target: Target) -> bool:
     """
     if target.before is None or not _differs_at_most_in(target, "image", "resources"):
         return False
-    containers = template_of(target.before).spec.containers, target.template.spec.containers
-    return all(
-        to_nano(quantity) <= to_nano((new.resources.limits | new.resources.requests).get(name, 0))
-        for old, new in zip(*containers, strict=True)
-        for name, quantity in (old.resources.limits | old.resources.requests).items()
-    )
+    old_containers = template_of(target.before).spec.containers
+    new_containers = target.template.spec.containers
+    for old, new in zip(old_containers, new_containers, strict=True):
+        # A missing request defaults to the limit.
+        old_requests = old.resources.limits | old.resources.requests
+        new_requests = new.resources.limits | new.resources.requests
+        for name, quantity in old_requests.items():
+            if to_nano(quantity) > to_nano(new_requests.get(name, 0)):
+                return False
+    return True
 
 
 def _differs_at_most_in(target: Target, *fields: str) -> bool:
@@ -203,12 +224,13 @@ def _differs_at_most_in(target: Target, *fields: str) -> bool:
     new = target.template
     if len(old.spec.containers) != len(new.spec.containers):
         return False
-    containers = tuple(
-        replace(one, **{field: getattr(other, field) for field in fields})
-        for one, other in zip(new.spec.containers, old.spec.containers, strict=True)
-    )
-    same_pods = replace(new.spec, containers=containers) == old.spec
-    return same_pods and old.metadata.labels == new.metadata.labels
+    # Put the old values of `fields` into the new containers, and see whether a difference is left.
+    containers = []
+    for new_container, old_container in zip(new.spec.containers, old.spec.containers, strict=True):
+        old_values = {field: getattr(old_container, field) for field in fields}
+        containers.append(replace(new_container, **old_values))
+    has_same_spec = replace(new.spec, containers=tuple(containers)) == old.spec
+    return has_same_spec and old.metadata.labels == new.metadata.labels
 
 
 def template_pod(item: Object) -> Pod:
@@ -218,34 +240,51 @@ def template_pod(item: Object) -> Pod:
 
 
 def image_repositories(item: Object) -> set[str]:
-    """Return its images without their tags. Workloads that share one run the same app."""
+    """Return a workload's images without tags. Workloads that share one count as the same app."""
     return {split_image(container.image)[0] for container in template_of(item).spec.containers}
 
 
 def start_obstacles(
     targets: Iterable[Target], world: World, *, before_pods_start: bool
 ) -> dict[ObjectName, list[StartObstacle]]:
-    """Return what keeps the pods of each written template from starting, the certain ones first.
+    """Return, by target, what would keep its pods from starting, such as a missing Secret.
 
-    Once the pods have started, only the simulation knows which objects existed at that time.
+    Certain obstacles come first, and targets without any are left out. With `before_pods_start`, a
+    target that gets new pods has all its obstacles listed. In any other case, only certain faults
+    of the pod spec itself are listed: once pods have started, only the simulation knows which
+    objects existed at that time.
     """
     nodes = () if world.snapshot.assumed_nodes else world.cluster.nodes.values()
-    systems = frozenset(each.node.labels.get(OS_LABEL, "") for each in nodes)
-    known = frozenset() if "" in systems else systems
-    found = {}
+    operating_systems = frozenset(view.node.labels.get(OS_LABEL, "") for view in nodes)
+    if "" in operating_systems:  # a node without the label may run any system
+        operating_systems = frozenset()
+
+    obstacles_by_target = {}
     for target in targets:
-        item = target.item
-        starts = (
-            PodStart(item, t.spec, target.before, world.snapshot, known) for t in templates_of(item)
-        )
-        obstacles = dict.fromkeys(each for start in starts for each in start.obstacles())
-        for obstacle in list(obstacles):
-            if _is_doubt_of_earlier_runs(obstacle, target, world.snapshot):
-                del obstacles[obstacle]
-        gets_pods = target.change != SAME and replicas_of(item) and before_pods_start
-        if own := [e for e in obstacles if gets_pods or (e.is_certain and not e.need)]:
-            found[target.shown] = own
-    return found
+        obstacles = _obstacles_of_target(target, world.snapshot, operating_systems)
+        gets_new_pods = target.change != SAME and replicas_of(target.item)
+        if not (gets_new_pods and before_pods_start):
+            obstacles = [
+                obstacle for obstacle in obstacles if obstacle.is_certain and not obstacle.need
+            ]
+        if obstacles:
+            obstacles_by_target[target.shown] = obstacles
+    return obstacles_by_target
+
+
+def _obstacles_of_target(
+    target: Target, cluster: Snapshot, operating_systems: frozenset[str]
+) -> list[StartObstacle]:
+    """Return the obstacles for all pod templates of a target, each once."""
+    obstacles: list[StartObstacle] = []
+    for template in templates_of(target.item):
+        start = PodStart(target.item, template.spec, target.before, cluster, operating_systems)
+        obstacles.extend(start.obstacles())
+    return [
+        obstacle
+        for obstacle in dict.fromkeys(obstacles)
+        if not _is_doubt_of_earlier_runs(obstacle, target, cluster)
+    ]
 
 
 def _is_doubt_of_earlier_runs(obstacle: StartObstacle, target: Target, cluster: Snapshot) -> bool:
@@ -253,10 +292,10 @@ def _is_doubt_of_earlier_runs(obstacle: StartObstacle, target: Target, cluster: 
 
     Each run is a new Job, but as for any workload, what it has always needed is assumed to exist.
     """
-    stored = target.stored_cron_job
-    wanted = obstacle.requirement
-    if stored is None or wanted is None or not obstacle.is_unread:
+    cron_job = target.stored_cron_job
+    required = obstacle.requirement
+    if cron_job is None or required is None or not obstacle.is_unread:
         return False
-    if cluster.contents_of(wanted.kind, stored.namespace, wanted.name) is not None:
+    if cluster.contents_of(required.kind, cron_job.namespace, required.name) is not None:
         return False  # the change writes that object
-    return wanted in with_whole_objects(stored, cluster.as_read or cluster)
+    return required in with_whole_objects(cron_job, cluster.as_read or cluster)

@@ -1,7 +1,9 @@
-"""The table that gives each field of a written object its treatment.
+"""A table that says, for each field of a written object, how far kschedx can judge its change.
 
-A path gets the treatment of the innermost field that the table lists. A listed type has a
-treatment for each of its fields, which a test checks against the API's schemas.
+For example, a change of `nodeSelector` is simulated, a new `image` is assumed to work, and the
+effect of new `finalizers` is unknown. That is the field's "treatment". A path gets the treatment of
+the innermost field that the table lists. A listed type has a treatment for each of its fields,
+which a test checks against the API's schemas.
 """
 
 from collections.abc import Mapping, Sequence
@@ -12,45 +14,47 @@ from kschedx.model.api.schema import ANY, Schema, schema_of
 
 
 class Treatment(Enum):
-    """What an assessment makes of a changed field."""
+    """How kschedx deals with a changed field when it judges a change."""
 
     SIMULATED = auto()
     INERT = auto()
-    """It has no effect, apart from the rollout that it may start."""
+    """The field has no effect on pods, apart from the rollout that its change may start."""
     ASSUMED = auto()
-    """Only the application knows whether it works. An assumption names it."""
+    """Only the application knows whether the value works. The answer lists it as an assumption."""
     UNKNOWN = auto()
-    """It may harm pods in a way that is not simulated. Setting it is a doubt."""
+    """The field may harm pods in a way that is not simulated. Setting it is reported as a doubt."""
 
 
-def _row(
+def _treatments(
     simulated: str = "", inert: str = "", assumed: str = "", unknown: str = ""
 ) -> Mapping[str, Treatment]:
-    listed = zip(Treatment, (simulated, inert, assumed, unknown), strict=True)
-    return {name: treatment for treatment, names in listed for name in names.split()}
+    """Return the treatment of each field. Each argument has field names, separated by spaces."""
+    # The parameters are in the order of the members of `Treatment`.
+    fields_by_treatment = zip(Treatment, (simulated, inert, assumed, unknown), strict=True)
+    return {name: treatment for treatment, names in fields_by_treatment for name in names.split()}
 
 
-_HEAD: Final = _row(simulated="metadata spec", inert="apiVersion kind status")
-"""The fields that most kinds have."""
-_DISKS: Final = (
+_TOP_LEVEL_FIELDS: Final = _treatments(simulated="metadata spec", inert="apiVersion kind status")
+"""The top-level fields that most kinds have."""
+_VOLUME_SOURCES: Final = (
     "awsElasticBlockStore azureDisk azureFile cephfs cinder csi fc flexVolume flocker "
     "gcePersistentDisk glusterfs hostPath iscsi nfs photonPersistentDisk portworxVolume quobyte "
     "rbd scaleIO storageos vsphereVolume"
 )
-_SECURITY: Final = (
+_SECURITY_FIELDS: Final = (
     "appArmorProfile runAsGroup runAsNonRoot runAsUser seLinuxOptions seccompProfile windowsOptions"
 )
-_REPLICAS: Final = "minReadySeconds replicas selector template"
+_REPLICA_FIELDS: Final = "minReadySeconds replicas selector template"
 
 FIELDS: Final[Mapping[str, Mapping[str, Treatment]]] = {
-    "meta.v1.ObjectMeta": _row(
+    "meta.v1.ObjectMeta": _treatments(
         simulated="generateName labels name namespace",
         inert="annotations creationTimestamp deletionGracePeriodSeconds deletionTimestamp "
         "generation managedFields resourceVersion selfLink uid",
         unknown="finalizers ownerReferences",
     ),
     # Pods
-    "PodSpec": _row(
+    "PodSpec": _treatments(
         simulated="affinity containers hostNetwork initContainers nodeName nodeSelector os "
         "overhead podNetwork preemptionPolicy priority priorityClassName readinessGates "
         "resourceClaims resources restartPolicy runtimeClassName schedulerName schedulingGates "
@@ -61,43 +65,43 @@ FIELDS: Final[Mapping[str, Mapping[str, Treatment]]] = {
         "imagePullSecrets securityContext setHostnameAsFQDN shareProcessNamespace subdomain",
         unknown="ephemeralContainers evictionResponders",
     ),
-    "Container": _row(
+    "Container": _treatments(
         simulated="hostCgroupNamespace name resources restartPolicy restartPolicyRules",
         inert="resizePolicy stdin stdinOnce terminationMessagePath terminationMessagePolicy tty",
         assumed="args command env envFrom image imagePullPolicy lifecycle livenessProbe ports "
         "readinessProbe securityContext startupProbe volumeDevices volumeMounts workingDir",
     ),
-    "ResourceRequirements": _row(simulated="claims requests", assumed="limits"),
-    "PodSecurityContext": _row(
+    "ResourceRequirements": _treatments(simulated="claims requests", assumed="limits"),
+    "PodSecurityContext": _treatments(
         simulated="sysctls",
-        assumed=f"{_SECURITY} fsGroup fsGroupChangePolicy seLinuxChangePolicy supplementalGroups "
-        "supplementalGroupsPolicy",
+        assumed=f"{_SECURITY_FIELDS} fsGroup fsGroupChangePolicy seLinuxChangePolicy "
+        "supplementalGroups supplementalGroupsPolicy",
     ),
-    "SeccompProfile": _row(assumed="type", unknown="localhostProfile oci"),
-    "AppArmorProfile": _row(assumed="type", unknown="localhostProfile"),
-    "Volume": _row(
+    "SeccompProfile": _treatments(assumed="type", unknown="localhostProfile oci"),
+    "AppArmorProfile": _treatments(assumed="type", unknown="localhostProfile"),
+    "Volume": _treatments(
         simulated="ephemeral name persistentVolumeClaim",
-        assumed=f"{_DISKS} configMap downwardAPI emptyDir image projected secret",
+        assumed=f"{_VOLUME_SOURCES} configMap downwardAPI emptyDir image projected secret",
         unknown="gitRepo",
     ),
     # Workloads
-    "apps.v1.DeploymentSpec": _row(
-        simulated=f"{_REPLICAS} paused progressDeadlineSeconds strategy",
+    "apps.v1.DeploymentSpec": _treatments(
+        simulated=f"{_REPLICA_FIELDS} paused progressDeadlineSeconds strategy",
         inert="revisionHistoryLimit",
         unknown="scheduling",
     ),
-    "apps.v1.StatefulSetSpec": _row(
-        simulated=f"{_REPLICAS} ordinals persistentVolumeClaimRetentionPolicy podManagementPolicy "
-        "updateStrategy volumeClaimTemplates",
+    "apps.v1.StatefulSetSpec": _treatments(
+        simulated=f"{_REPLICA_FIELDS} ordinals persistentVolumeClaimRetentionPolicy "
+        "podManagementPolicy updateStrategy volumeClaimTemplates",
         inert="revisionHistoryLimit",
         assumed="serviceName",
     ),
-    "apps.v1.DaemonSetSpec": _row(
+    "apps.v1.DaemonSetSpec": _treatments(
         simulated="minReadySeconds selector template updateStrategy", inert="revisionHistoryLimit"
     ),
-    "apps.v1.ReplicaSetSpec": _row(simulated=_REPLICAS),
-    "ReplicationControllerSpec": _row(simulated=_REPLICAS),
-    "batch.v1.JobSpec": _row(
+    "apps.v1.ReplicaSetSpec": _treatments(simulated=_REPLICA_FIELDS),
+    "ReplicationControllerSpec": _treatments(simulated=_REPLICA_FIELDS),
+    "batch.v1.JobSpec": _treatments(
         simulated="activeDeadlineSeconds backoffLimit backoffLimitPerIndex completions "
         "manualSelector maxFailedIndexes parallelism podFailurePolicy podReplacementPolicy "
         "selector suspend template",
@@ -105,31 +109,31 @@ FIELDS: Final[Mapping[str, Mapping[str, Treatment]]] = {
         assumed="completionMode successPolicy",
         unknown="managedBy scheduling",
     ),
-    "batch.v1.CronJobSpec": _row(
+    "batch.v1.CronJobSpec": _treatments(
         simulated="jobTemplate suspend",
         inert="failedJobsHistoryLimit successfulJobsHistoryLimit",
         assumed="concurrencyPolicy schedule startingDeadlineSeconds timeZone",
     ),
-    "autoscaling.v1.HorizontalPodAutoscalerSpec": _row(
+    "autoscaling.v1.HorizontalPodAutoscalerSpec": _treatments(
         simulated="maxReplicas minReplicas scaleTargetRef", assumed="targetCPUUtilizationPercentage"
     ),
-    "autoscaling.v2.HorizontalPodAutoscalerSpec": _row(
+    "autoscaling.v2.HorizontalPodAutoscalerSpec": _treatments(
         simulated="maxReplicas minReplicas scaleTargetRef", assumed="behavior metrics"
     ),
-    "policy.v1.PodDisruptionBudgetSpec": _row(
+    "policy.v1.PodDisruptionBudgetSpec": _treatments(
         simulated="maxUnavailable minAvailable selector unhealthyPodEvictionPolicy"
     ),
     # What pods refer to
-    "v1/ConfigMap": _row(inert="immutable", assumed="binaryData data"),
-    "v1/Secret": _row(inert="immutable", assumed="data stringData type"),
-    "v1/ServiceAccount": _row(
+    "v1/ConfigMap": _treatments(inert="immutable", assumed="binaryData data"),
+    "v1/Secret": _treatments(inert="immutable", assumed="data stringData type"),
+    "v1/ServiceAccount": _treatments(
         inert="secrets", assumed="automountServiceAccountToken imagePullSecrets"
     ),
-    "scheduling.k8s.io/v1/PriorityClass": _row(
+    "scheduling.k8s.io/v1/PriorityClass": _treatments(
         simulated="globalDefault preemptionPolicy value", inert="description"
     ),
-    "node.k8s.io/v1/RuntimeClass": _row(simulated="overhead scheduling", assumed="handler"),
-    "ServiceSpec": _row(
+    "node.k8s.io/v1/RuntimeClass": _treatments(simulated="overhead scheduling", assumed="handler"),
+    "ServiceSpec": _treatments(
         simulated="selector",
         assumed="allocateLoadBalancerNodePorts clusterIP clusterIPs externalIPs externalName "
         "externalTrafficPolicy healthCheckNodePort internalTrafficPolicy ipFamilies ipFamilyPolicy "
@@ -137,58 +141,65 @@ FIELDS: Final[Mapping[str, Mapping[str, Treatment]]] = {
         "sessionAffinity sessionAffinityConfig trafficDistribution type",
     ),
     # Nodes and namespaces
-    "NodeSpec": _row(
+    "NodeSpec": _treatments(
         simulated="taints unschedulable",
         inert="externalID",
         unknown="configSource podCIDR podCIDRs podPreemptionPolicy providerID",
     ),
-    "NamespaceSpec": _row(inert="finalizers"),  # only a subresource changes them
-    "LimitRangeSpec": _row(simulated="limits"),
-    "ResourceQuotaSpec": _row(simulated="hard scopeSelector scopes"),
+    "NamespaceSpec": _treatments(inert="finalizers"),  # only a subresource changes them
+    "LimitRangeSpec": _treatments(simulated="limits"),
+    "ResourceQuotaSpec": _treatments(simulated="hard scopeSelector scopes"),
     # Storage
-    "PersistentVolumeClaimSpec": _row(
+    "PersistentVolumeClaimSpec": _treatments(
         simulated="accessModes resources selector storageClassName volumeMode volumeName",
         assumed="dataSource dataSourceRef volumeAttributesClassName",
     ),
-    "PersistentVolumeSpec": _row(
+    "PersistentVolumeSpec": _treatments(
         simulated="accessModes capacity claimRef nodeAffinity persistentVolumeReclaimPolicy "
         "storageClassName volumeMode",
-        assumed=f"{_DISKS} local mountOptions volumeAttributesClassName",
+        assumed=f"{_VOLUME_SOURCES} local mountOptions volumeAttributesClassName",
     ),
-    "storage.k8s.io/v1/StorageClass": _row(
+    "storage.k8s.io/v1/StorageClass": _treatments(
         simulated="allowVolumeExpansion allowedTopologies reclaimPolicy volumeBindingMode",
         assumed="mountOptions parameters provisioner",
     ),
-    "storage.k8s.io/v1/CSIStorageCapacity": _row(
+    "storage.k8s.io/v1/CSIStorageCapacity": _treatments(
         simulated="capacity maximumVolumeSize nodeTopology storageClassName"
     ),
-    "storage.v1.CSIDriverSpec": _row(
+    "storage.v1.CSIDriverSpec": _treatments(
         simulated="attachRequired preventPodSchedulingIfMissing storageCapacity",
         assumed="fsGroupPolicy nodeAllocatableUpdatePeriodSeconds podInfoOnMount requiresRepublish "
         "seLinuxMount serviceAccountTokenInSecrets tokenRequests volumeLifecycleModes",
     ),
-    "storage.v1.CSINodeSpec": _row(simulated="drivers", unknown="driverRegistrations"),
-    "storage.v1.VolumeAttachmentSpec": _row(unknown="attacher nodeName source"),
+    "storage.v1.CSINodeSpec": _treatments(simulated="drivers", unknown="driverRegistrations"),
+    "storage.v1.VolumeAttachmentSpec": _treatments(unknown="attacher nodeName source"),
 }
-"""The treatments by type, with the names of the types in `api_fields.tsv`."""
+"""The treatment of each field, by API type. The types are named as in `api_fields.tsv`."""
 
-_TEMPLATE: Final = schema_of("apps/v1", "Deployment").of("spec").of("template")
-_METADATA: Final = _TEMPLATE.of("metadata")
+_POD_TEMPLATE_SCHEMA: Final = schema_of("apps/v1", "Deployment").of("spec").of("template")
+_METADATA_SCHEMA: Final = _POD_TEMPLATE_SCHEMA.of("metadata")
 
 
 def treatment_at(schema: Schema, path: Sequence[str], of_kind: Treatment) -> Treatment:
-    """Return the treatment of a field. `of_kind` is that of a kind which the table lacks."""
-    found = of_kind
+    """Return the treatment of the field at `path` in an object with this schema.
+
+    `of_kind` is the default for the object's kind. It applies if `FIELDS` has no type on the path.
+    """
+    treatment = of_kind
     for depth, key in enumerate(path):
-        if key.startswith("["):
+        if key.startswith("["):  # an item of a list
             schema = schema.item
             continue
         if schema.type in FIELDS:
-            found = FIELDS[schema.type].get(key) or _HEAD.get(key, Treatment.UNKNOWN)
-        if schema is ANY and (depth, key) == (0, "metadata"):
-            schema = _METADATA
+            treatment = FIELDS[schema.type].get(key) or _TOP_LEVEL_FIELDS.get(
+                key, Treatment.UNKNOWN
+            )
+        # A custom resource has no known schema, but its metadata is that of any object, and a
+        # custom workload has ordinary pod templates.
+        if schema is ANY and depth == 0 and key == "metadata":
+            schema = _METADATA_SCHEMA
         elif schema is ANY and of_kind is Treatment.SIMULATED and key.lower().endswith("template"):
-            schema = _TEMPLATE  # of a custom workload
+            schema = _POD_TEMPLATE_SCHEMA
         else:
             schema = schema.of(key)
-    return found
+    return treatment

@@ -1,4 +1,9 @@
-"""What `kubectl wait`, `rollout status` and `delete` wait for, and why that may not happen."""
+"""What `kubectl wait`, `rollout status` and `delete` wait for, and why that may not happen.
+
+A simulated script lets time pass until the awaited state is reached, such as "this pod is Ready".
+`awaited_state` gives the test for that state. If the state is never reached, `why_in_vain` gives
+the reason for the answer. A `World` is the cluster within a running simulation.
+"""
 
 from collections.abc import Callable
 
@@ -26,26 +31,33 @@ from kschedx.replay.simulate.world import World
 def awaited_state(
     item: Object, condition: str, simulation: Simulation, plane: ControlPlane
 ) -> Callable[[World], bool] | None:
-    """Return the test of what a command waits for; None if that is not simulated."""
+    """Return a function that tells whether `item` meets the condition that a command waits for.
+
+    `condition` is as in `commands.WaitFor`. Return None if such a wait is not simulated.
+    """
     match item, condition:
         case Pod(), "delete":
-            return lambda world: _same_pod(world, item) is None
+            return lambda world: _find_same_pod(world, item) is None
         case PersistentVolumeClaim() | PersistentVolume(), "delete":
-            return lambda world: not _is_being_deleted(world, item)
+            return lambda world: not _still_exists(world, item)
         case Workload(), "started":
             return lambda world: _count_ready(world, item) >= item.desired_pods
         case Pod(), "ready" | "started":
-            return lambda world: bool((live := _same_pod(world, item)) and live.ready)
-        case Node(), "ready":
+            return lambda world: _is_pod_ready(world, item)
+        case Node(), "ready":  # a node that reports no readiness counts as Ready
             return lambda _: item.readiness in ("", "True")
         case Rollable(), "mostly-rolled-out" if limits := item.replica_limits:
-            enough = item.replicas - limits.max_unavailable
-            return lambda _: sum(p.ready for p in rollout_in(simulation, plane, item).new) >= enough
+            # Helm 3 lets a Deployment lack `maxUnavailable` of its new pods.
+            needed_new = item.replicas - limits.max_unavailable
+            return lambda _: (
+                _count_ready_new_pods(rollout_in(simulation, plane, item)) >= needed_new
+            )
         case Rollable(), "rollout" | "mostly-rolled-out":
             return lambda _: _is_rolled_out(rollout_in(simulation, plane, item))
         case Workload(), "available" if limits := item.replica_limits:
-            least = item.replicas - limits.max_unavailable
-            return lambda world: _count_ready(world, item) >= least
+            # A Deployment is Available while it lacks at most `maxUnavailable` pods, old or new.
+            needed = item.replicas - limits.max_unavailable
+            return lambda world: _count_ready(world, item) >= needed
     return None
 
 
@@ -53,20 +65,23 @@ def why_in_vain(item: Object, simulation: Simulation, plane: ControlPlane) -> Su
     """Return why a wait for this object does not end."""
     world = simulation.world
     if isinstance(item, Pod):
-        if (live := _same_pod(world, item)) is None:
+        if (live := _find_same_pod(world, item)) is None:
             return Summary("a pod that it waits for is deleted")
         if live.terminating:
             return Summary(f"pod {live.key} {why_not_removed(world, live)}")
         return why_missing(world, world.store.workload_of(live) or Owner.of(live.pod))
-    if isinstance(item, Rollable) and (held := rollout_in(simulation, plane, item).held_by):
-        return Summary(held)
+    if isinstance(item, Rollable) and (
+        holding_setting := rollout_in(simulation, plane, item).held_by
+    ):
+        return Summary(holding_setting)
     if isinstance(item, Workload):
         return why_missing(world, Owner.of(item))
     state = "is not Ready" if isinstance(item, Node) else "stays as long as it is in use"
     return Summary(f"{ObjectName.of(item)} {state}")
 
 
-def _is_being_deleted(world: World, item: Object) -> bool:
+def _still_exists(world: World, item: Object) -> bool:
+    """Return whether a deleted object is still there. A new one of its name does not count."""
     stored = world.snapshot.get(type(item), key_of(item))
     return stored is not None and stored.metadata.uid == item.metadata.uid
 
@@ -82,9 +97,19 @@ def _is_rolled_out(rollout: SimulatedRollout) -> bool:
     return rollout.complete or bool(rollout.item.partition and rollout.held_by)
 
 
-def _same_pod(world: World, pod: Pod) -> LivePod | None:
+def _find_same_pod(world: World, pod: Pod) -> LivePod | None:
+    """Return the pod in the simulation; None if it is gone, even if a new pod has its name."""
     live = world.store.pods.get(pod.key)
     return live if live is not None and live.uid == pod.metadata.uid else None
+
+
+def _is_pod_ready(world: World, pod: Pod) -> bool:
+    live = _find_same_pod(world, pod)
+    return bool(live and live.ready)
+
+
+def _count_ready_new_pods(rollout: SimulatedRollout) -> int:
+    return sum(live.ready for live in rollout.new)
 
 
 def _count_ready(world: World, item: Workload) -> int:

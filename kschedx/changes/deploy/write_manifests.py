@@ -1,4 +1,10 @@
-"""WriteManifests: the command, or the part of one, that creates or updates objects."""
+"""`WriteManifests`: the command of a script that creates or updates objects from manifests.
+
+It stands for `kubectl apply`, `create` and `replace`, and for the part of a Helm command that
+writes a chart's objects. Each manifest goes to the simulated API server. If the simulation tracks
+the kind, as it does Deployments, the write later takes effect in the simulated cluster. For other
+kinds, only what pods depend on is noted, such as the keys of a Secret.
+"""
 
 from collections.abc import Collection, Iterator, Mapping
 from typing import Any, Final
@@ -27,20 +33,24 @@ from kschedx.replay.apiserver.named import Named, OtherKind
 from kschedx.replay.apiserver.write import Write
 
 IS_PARTIAL: Final = "kschedx.io/partial"
-"""The annotation of a generated manifest that has only its name, and the keys of its data."""
-_NODE_PORTS: Final = range(30000, 32768)
+"""The annotation that marks an incomplete manifest, which has only a name and its data's keys.
+
+kschedx generates such a manifest for a command like `kubectl create secret`.
+"""
+_DEFAULT_NODE_PORTS: Final = range(30000, 32768)
+"""The default of the API server's --service-node-port-range."""
 
 
 class WriteManifests(ChangingCommand, kw_only=True):
-    """`apply`, `create` or `replace`. It goes on after an object is refused."""
+    """`kubectl apply`, `create` or `replace`. If one object is refused, the others are written."""
 
     method: Method
     mode: str = "apply"
-    """Which of the three it is."""
+    """One of "apply", "create" and "replace"."""
     last: Mapping[ObjectName, Named] = field(default_factory=dict)
-    """The manifests that were applied last, if the tool keeps them."""
+    """The manifests that were applied last, if the tool keeps them, as Helm does."""
     absent: Collection[ObjectName] = ()
-    """The objects that cannot exist yet, because the tool would otherwise have refused to begin."""
+    """The objects that cannot exist yet, because Helm would otherwise have refused to begin."""
 
     @property
     def defers(self) -> bool:
@@ -49,27 +59,32 @@ class WriteManifests(ChangingCommand, kw_only=True):
     def send(self, server: ScriptServer) -> Request:
         request = super().send(server)
         for name in filter(server.leaves_out, self.absent):
-            # Otherwise it would seem to help to leave out a Secret that lacks a key.
+            # If a tested fix omits a new object, that object does not exist. Without this entry,
+            # omitting a Secret that lacks a needed key would seem to solve the problem.
             request.rewritten[name.parts] = Contents(exists=False, is_new=True)
         return request
 
     def _if_none_matches(self, server: ScriptServer, request: Request) -> None:
-        return
+        return  # manifests name their objects, so there is no selector that could be wrong
 
-    def _send_any(self, named: Named, server: ScriptServer, request: Request) -> None:
+    def _send_object(self, named: Named, server: ScriptServer, request: Request) -> None:
         if self.mode == "apply" and not value_at(named.manifest, "metadata.name"):
             raise RefusedError(f"{self.name} cannot use generateName", f"use {kubectl('create')}")
-        named = self._placed(named, server)
+        named = self._with_namespace(named, server)
         named = replace(named, manifest=server.corrected(named.address, named.manifest))
-        existed = server.is_known_to_exist(*named.address.parts) if self.mode == "create" else False
-        if existed and named.type is None:
+        # For a kind that snapshots hold, the server itself refuses to create an object twice.
+        creates_twice = self.mode == "create" and server.is_known_to_exist(*named.address.parts)
+        if creates_twice and named.type is None:
             raise RefusedError(f"{named.address} exists already")
+
         if IS_PARTIAL in (value_at(named.manifest, "metadata.annotations") or ()):
+            # An incomplete manifest can be neither validated nor compared.
             server.known.forget(named.address)
             write = Write(None, None, named, compare=lambda: ())
         else:
             write = request.accepted(self._write(named, server))
-        role = self._role(named, server)
+
+        role = self._note_and_get_role(named, server)
         for message in self._possible_refusals(write, server):
             request.doubt(message, DoubtCode.MAY_BE_REFUSED)
         request.doubts.extend(WriteAccount(write, server.first).doubts())
@@ -79,23 +94,30 @@ class WriteManifests(ChangingCommand, kw_only=True):
             request.writes.append(write)
         else:
             request.other_writes.append(write)
-            self._note(write, role, server, request)
+            self._note_config_contents(write, role, server, request)
 
     def _write(self, named: Named, server: ScriptServer) -> Write:
+        """Send one manifest to the server, and return the result. Raises RefusedError."""
         kind = named.kind
-        is_held = isinstance(kind, Kind) and named.type and server.snapshot.read(kind.type)
-        if self.mode == "replace" and isinstance(kind, Kind) and is_held:
-            self._find(named, kind, server)
-        if server.stored(named) is None and not (isinstance(kind, OtherKind) and kind.is_custom):
+        was_read = isinstance(kind, Kind) and named.type and server.snapshot.read(kind.type)
+        if self.mode == "replace" and isinstance(kind, Kind) and was_read:
+            self._find(named, kind, server)  # raises if there is no object to replace
+        # An unknown custom kind may be cluster-scoped, and then needs no namespace.
+        is_unknown_custom_kind = isinstance(kind, OtherKind) and kind.is_custom
+        if server.stored(named) is None and not is_unknown_custom_kind:
             server.require_namespace(named)
-        # The simulation has not followed an earlier deletion of an object that it does not hold.
+        # The simulation does not follow the deletion of an object with the role MAY_CHANGE_PODS.
+        # So `create` could wrongly find that such an object exists, and it is applied instead.
         if self.mode == "create" and role_of(kind, named.name) is not KindRole.MAY_CHANGE_PODS:
             return server.create(named, self.method)
-        last = self.last.get(named.address)
-        return server.apply(named, self.method, dict(last.manifest or {}) if last else None)
+        last_applied = self.last.get(named.address)
+        last_manifest = dict(last_applied.manifest or {}) if last_applied else None
+        return server.apply(named, self.method, last_manifest)
 
-    def _note(self, write: Write, role: KindRole, server: ScriptServer, request: Request) -> None:
-        """Follow what an object that the simulation does not hold gives to pods."""
+    def _note_config_contents(
+        self, write: Write, role: KindRole, server: ScriptServer, request: Request
+    ) -> None:
+        """Note which ConfigMaps, Secrets and keys exist after the write of an untracked object."""
         assert write.named is not None
         for name in made_secrets(write):
             request.rewritten[name.parts] = Contents(is_assumed=True)
@@ -108,35 +130,51 @@ class WriteManifests(ChangingCommand, kw_only=True):
             request.rewritten[address] = contents_after(write, before, replaces=replaces)
 
     def _possible_refusals(self, write: Write, server: ScriptServer) -> Iterator[str]:
+        """Yield a clause for each reason why the real server may refuse an accepted write."""
         method = self.method
-        tool = self.method.tool or KUBECTL
-        is_careful = method.server_side and not (method.forces_conflicts or self.mode != "apply")
-        if is_careful and tool is not KUBECTL and write.name in server.edited:
+        tool = method.tool or KUBECTL
+        stops_at_conflicts = (
+            method.server_side and not method.forces_conflicts and self.mode == "apply"
+        )
+        if stops_at_conflicts and tool is not KUBECTL and write.name in server.edited:
             yield f"the script's own change of {write.name} may be a conflict for {tool.name}"
-        if write.dry_run.is_accepted:  # it settles the rest, but has not seen that change
+        # A dry run on the real server cannot see the script's own edits, but it settles the rest.
+        if write.dry_run.is_accepted:
             return
         for port in sorted(_node_ports(write.after) - _node_ports(write.before)):
-            if port not in _NODE_PORTS:  # an option of the API server, which nobody can read
+            if (
+                port not in _DEFAULT_NODE_PORTS
+            ):  # the cluster may have another range, which cannot be read
                 yield f"the nodePort {port} of {write.name} is outside the usual range"
         is_new = self.mode == "create" or not server.is_known_to_exist(*write.name.parts)
         if write.name.kind in CONFIG_KINDS and is_new:
-            yield from _full_quotas(write.name, server.snapshot)
+            yield from _describe_full_quotas(write.name, server.snapshot)
 
 
-def _full_quotas(name: ObjectName, cluster: Snapshot) -> Iterator[str]:
-    """Yield the quotas that may refuse an object whose kind is not read, and so not counted."""
+def _describe_full_quotas(name: ObjectName, cluster: Snapshot) -> Iterator[str]:
+    """Yield a clause for each ResourceQuota that may refuse a new ConfigMap or Secret.
+
+    These kinds are not read, so their number is taken from the quota's status, plus those that the
+    script has written.
+    """
     plural = f"{name.kind.lower()}s"
-    written = sum(key[:2] == name.parts[:2] for key in cluster.rewritten)
+    kind_and_namespace = name.parts[:2]
+    written = sum(address[:2] == kind_and_namespace for address in cluster.rewritten)
     for quota in cluster.in_namespace(ResourceQuota, name.namespace).values():
-        for key in filter(quota.spec.hard.__contains__, (plural, f"count/{plural}")):
-            used = quota.status.used.get(key)
-            limit = quota.spec.hard[key]
+        for resource in (plural, f"count/{plural}"):
+            if resource not in quota.spec.hard:
+                continue
+            used = quota.status.used.get(resource)
+            limit = quota.spec.hard[resource]
             if used is None or to_whole_units(used) + written >= to_whole_units(limit):
                 yield f"ResourceQuota {quota.name} may refuse {name}: it allows {limit} {plural}"
 
 
-def _node_ports(service: Value | None) -> set[int]:
-    ports: Any = value_at(service, "spec.ports") if value_at(service, "kind") == "Service" else ()
+def _node_ports(document: Value | None) -> set[int]:
+    """Return the node ports that a Service asks for; empty for any other object."""
+    if value_at(document, "kind") != "Service":
+        return set()
+    ports: Any = value_at(document, "spec.ports")
     numbers = (value_at(port, "nodePort") for port in ports or ())
     return {number for number in numbers if number and isinstance(number, int)}
 
@@ -145,15 +183,16 @@ class DiffCommand(Command, kw_only=True):
     """`kubectl diff`, which exits with 1 if an apply would change anything."""
 
     apply: WriteManifests | None
-    """None if its files could not be read. They are then taken to differ."""
+    """The apply to compare with; None if its files are unreadable, and so taken to differ."""
 
     def send(self, server: ScriptServer) -> Request:
+        why_it_fails = "it exits with 1 if there are differences"
         request = self.apply.send(server.copy()) if self.apply else Request()
         writes = *request.writes, *request.other_writes
-        is_same = writes and not request.refusals and all(write.is_unchanged for write in writes)
-        seems_same = not request.refusals and all(w.may_be_unchanged for w in writes)
-        if self.apply and writes and seems_same and not is_same:
-            return Request(
-                interruption="it exits with 1 if there are differences", may_interrupt=True
-            )
-        return Request(interruption="" if is_same else "it exits with 1 if there are differences")
+        if writes and not request.refusals:
+            if all(write.is_unchanged for write in writes):
+                return Request()
+            # No difference was found, but the input lacks some of the fields to compare.
+            if all(write.may_be_unchanged for write in writes):
+                return Request(interruption=why_it_fails, may_interrupt=True)
+        return Request(interruption=why_it_fails)

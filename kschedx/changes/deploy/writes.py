@@ -1,6 +1,14 @@
-"""Carries the writes of one command into a running simulation, whose controllers then react."""
+"""Carries the writes of one command into a running simulation, whose controllers then react.
 
-from collections.abc import Callable, Iterator
+The simulated API server has already accepted these writes. This module adds what Kubernetes does
+next. For example, a deleted Namespace takes its workloads along, a new HorizontalPodAutoscaler
+scales its workload, and a raised quota lets a controller retry its pods. An effect that is not
+simulated is noted in the command's `Request` as a doubt.
+
+The `World` is the state of the simulation, and a `LivePod` is a pod in it.
+"""
+
+from collections.abc import Callable
 from typing import Final
 
 from kschedx.base.record import Record, field, replace
@@ -47,18 +55,21 @@ from kschedx.replay.simulate.simulation import Simulation
 from kschedx.replay.simulate.stopped_actors import stop_without_majority
 from kschedx.replay.simulate.world import World
 
-_DRAINS_FIRST: Final = "karpenter.sh/termination"
+_KARPENTER_FINALIZER: Final = "karpenter.sh/termination"
+"""The finalizer with which Karpenter keeps a deleted node until it has drained it."""
 _KNOWN_FINALIZERS: Final = (
-    _DRAINS_FIRST,
+    _KARPENTER_FINALIZER,
     "foregroundDeletion",
     "kubernetes.io/pv-protection",
     "kubernetes.io/pvc-protection",
     "service.kubernetes.io/load-balancer-cleanup",  # it goes once the load balancer is deleted
 )
-_OF_ADMISSION: Final = (LimitRange, Namespace, PriorityClass, ResourceQuota, ServiceAccount)
+"""The finalizers whose effect is simulated or harmless. Any other may keep an object forever."""
+_ADMISSION_KINDS: Final = (LimitRange, Namespace, PriorityClass, ResourceQuota, ServiceAccount)
+"""The kinds that admission reads to decide whether a new pod may be created."""
 
 
-_COLLECTED: Final = (
+_GARBAGE_COLLECTED_KINDS: Final = (
     CronJob,
     HorizontalPodAutoscaler,
     LimitRange,
@@ -72,19 +83,20 @@ _COLLECTED: Final = (
 
 
 class Writer(Record):
-    """Makes the changes of one command in a simulation. Its lists are filled in."""
+    """Makes the changes of one command in a simulation, and lists what they affect."""
 
     simulation: Simulation
     request: Request
     grace_seconds: int | None = None
+    """The grace period for the pods that the command deletes; None for that of each pod."""
     amend: Callable[[Workload], Workload] | None = None
-    """What an option makes of each workload that the command writes."""
+    """A function with which a fix that is being tested changes each written workload."""
     subjects: list[Owner] = field(default_factory=list)
     """The workloads that the command changes on purpose."""
     leaving_nodes: list[str] = field(default_factory=list)
     """The deleted nodes that Karpenter drains before it lets them go."""
     leaving: list[LivePod] = field(default_factory=list)
-    """The pods that the command deletes, itself or with their workloads."""
+    """The pods that the command deletes, directly or together with their workloads."""
 
     @property
     def _world(self) -> World:
@@ -94,16 +106,17 @@ class Writer(Record):
         """Make one change. Raises RefusedError for a pod that admission refuses."""
         item = write.item
         if isinstance(item, Workload):
-            self._workload(item, write)
+            self._write_workload(item, write)
         elif isinstance(item, Pod):
-            self._pod(item, write)
+            self._write_pod(item, write)
         elif isinstance(item, Node):
-            self._node(item, write)
+            self._write_node(item, write)
         elif isinstance(item, PersistentVolumeClaim) and write.old is None:
             self._world.create_claims([item])
         elif write.new is None:
             self._delete_other(item)
         elif item.metadata.deletion_timestamp and not item.metadata.finalizers:
+            # The write removes the last finalizer of an object that is being deleted.
             self._remove_other(item)
         else:
             self._put_other(item, write)
@@ -115,116 +128,146 @@ class Writer(Record):
             self._after_deletion(item)
 
     def write_unread(self) -> None:
-        """Follow the command's writes to objects that the simulation does not hold."""
+        """Apply the effects of the command's writes to untracked objects, such as Secrets."""
         world = self._world
         for deleted in self.request.deleted_owners:
             self._collect_garbage(deleted.owns)
+            # Without a name, all objects of a kind are deleted, and that may be a kind of workload.
             for item in list(world.store.workloads.values()):
                 kind = BY_TYPE.get(type(item))
                 if kind and not deleted.name and deleted.is_kind(kind.api_version, kind.kind):
-                    self._workload(item, Write(item, None))
+                    self._write_workload(item, Write(item, None))
         for write in filter(changes_data, self.request.other_writes):
-            self._reload(write)
+            self._restart_as_reloader(write)
         if self.request.rewritten or self.request.may_gain_objects:
-            now = world.snapshot
-            rewritten = {**now.rewritten, **self.request.rewritten}
-            gaining = now.may_gain_objects | self.request.may_gain_objects
-            world.cache.set_snapshot(replace(now, rewritten=rewritten, may_gain_objects=gaining))
-            retry_starts(world)
+            snapshot = world.snapshot
+            rewritten = {**snapshot.rewritten, **self.request.rewritten}
+            namespaces = snapshot.may_gain_objects | self.request.may_gain_objects
+            world.cache.set_snapshot(
+                replace(snapshot, rewritten=rewritten, may_gain_objects=namespaces)
+            )
+            retry_starts(world)  # a pod that has lacked a ConfigMap or Secret may start now
         for kind_name, namespace, name in self.request.rewritten:
             if kind_name == ServiceAccount.kind_name:
-                self._follow(ServiceAccount(metadata=ObjectMeta(name=name, namespace=namespace)))
+                self._react_to(ServiceAccount(metadata=ObjectMeta(name=name, namespace=namespace)))
 
-    def _reload(self, write: Write) -> None:
-        """Restart the workloads that ask Reloader for that, unless they roll out anyway."""
-        rolled = {w.name for w in self.request.writes if w.starts_rollout or w.old is None}
-        cluster = self._world.snapshot.with_objects(
-            filter(None, map(self._world.store.workloads.get, self._world.subjects))
-        )
+    def _restart_as_reloader(self, write: Write) -> None:
+        """Restart workloads as Stakater's Reloader does when a ConfigMap or Secret changes.
+
+        A workload that the command creates or rolls out anyway is skipped.
+        """
+        world = self._world
+        getting_new_pods = {
+            other.name for other in self.request.writes if other.starts_rollout or other.old is None
+        }
+        # The workloads that the script has changed must be seen in their current versions.
+        changed_workloads = filter(None, map(world.store.workloads.get, world.subjects))
+        cluster = world.snapshot.with_objects(changed_workloads)
         for item in reloaded_by(write, cluster):
             name = ObjectName.of(item)
             owner = Owner.of(item)
-            if name not in rolled and owner in self._world.store.workloads:
-                self._workload(
+            if name not in getting_new_pods and owner in world.store.workloads:
+                self._write_workload(
                     with_restart_annotation(item), Write(item, with_restart_annotation(item))
                 )
                 self.request.notes.append(reload_note(name, write.name))
 
     def _after_deletion(self, item: Object) -> None:
+        """Note the finalizers that may keep a deleted object, and delete what the object owns."""
         name = ObjectName.of(item)
         kind = BY_TYPE.get(type(item))
-        if held := [each for each in item.metadata.finalizers if each not in _KNOWN_FINALIZERS]:
-            finalizers = noun_and_names("finalizer", held)
+        unknown_finalizers = [
+            finalizer
+            for finalizer in item.metadata.finalizers
+            if finalizer not in _KNOWN_FINALIZERS
+        ]
+        if unknown_finalizers:
+            finalizers = noun_and_names("finalizer", unknown_finalizers)
             self.request.doubt(f"{name} has the {finalizers}, which may keep it")
         if isinstance(item, PodOwner) and kind is not None:
             owner = DeletedOwner(f"{kind.kind}.{kind.groups[0]}", item.namespace, item.name)
             self._collect_garbage(owner.owns, item.namespace)
 
-    def _collect_garbage(self, is_gone: Callable[[Object], bool], namespace: str = "") -> None:
-        """Delete the objects that go with their owner or their namespace."""
+    def _collect_garbage(self, is_garbage: Callable[[Object], bool], namespace: str = "") -> None:
+        """Delete the objects that go with their owner or their namespace, as `is_garbage` tells.
+
+        `namespace` limits the search for workloads and pods. If it is empty, all are searched.
+        """
         store = self._world.store
         for owner, item in list(store.workloads.items()):
-            is_here = namespace in ("", owner.namespace) and owner in store.workloads
-            if is_here and not store.parent_of(owner) and is_gone(item):
+            # An earlier round of this loop may have deleted the workload already.
+            is_candidate = namespace in ("", owner.namespace) and owner in store.workloads
+            # A ReplicaSet of a Deployment is deleted together with that parent.
+            if is_candidate and not store.parent_of(owner) and is_garbage(item):
                 self.write(Write(item, None))
-        for live in list(store.pods.in_namespace(namespace) if namespace else store.pods.values()):
-            if live.active and is_gone(live.pod):
+        pods = list(store.pods.in_namespace(namespace) if namespace else store.pods.values())
+        for live in pods:
+            if live.active and is_garbage(live.pod):
                 owner = store.workload_of(live) or Owner.of(live.pod)
                 self._add_subject(owner)
                 DeleteWorkload(owner).perform(self.simulation)
                 self._delete_pod(live)
-        for kind in _COLLECTED:
-            for other in list(filter(is_gone, self._world.snapshot.all(kind).values())):
-                self._delete_other(other)
+        for kind in _GARBAGE_COLLECTED_KINDS:
+            for garbage in list(filter(is_garbage, self._world.snapshot.all(kind).values())):
+                self._delete_other(garbage)
 
     def _add_subject(self, owner: Owner) -> None:
         self.subjects.append(owner)
         self._world.subjects.add(owner)
 
-    def _workload(self, item: Workload, write: Write) -> None:
+    def _write_workload(self, item: Workload, write: Write) -> None:
+        """Create, update or delete a workload."""
+        world = self._world
         owner = Owner.of(item)
-        if not write.changes_spec:
-            stored = self._world.store.workloads[owner]
-            self._world.store.put_workload(replace(stored, metadata=item.metadata))
+        if not write.changes_spec:  # only labels, annotations or other metadata change
+            stored = world.store.workloads[owner]
+            world.store.put_workload(replace(stored, metadata=item.metadata))
             return
-        self._add_subject(self._world.store.top_owner(owner))
-        if users := users_of_template(item, self._world.initial.snapshot):
+        self._add_subject(world.store.top_owner(owner))
+        # An Argo Rollout, for example, can borrow the pod template of a Deployment.
+        if borrowers := users_of_template(item, world.initial.snapshot):
             self.request.doubt(
-                f"the rollout of {ObjectName.of(users[0])}, which "
+                f"the rollout of {ObjectName.of(borrowers[0])}, which "
                 "uses this template, is not simulated"
             )
-        if write.orphans:
-            self._world.forget_workload(owner)
+
+        if write.orphans:  # with --cascade=orphan, the pods stay
+            world.forget_workload(owner)
             return
         if write.new is None:
-            self.leaving.extend(self._world.store.pods_of_workload(owner))
+            self.leaving.extend(world.store.pods_of_workload(owner))
             DeleteWorkload(owner).perform(self.simulation)
             return
+
         if isinstance(write.old, Workload) and write.old.claim_retention != item.claim_retention:
-            follow_deletion_policy(self._world, item)
+            follow_deletion_policy(world, item)
         was_resized = isinstance(write.old, Workload) and write.old.replicas != item.replicas
+        # A simulated Job only replaces the pods that it loses, unless it is marked as new.
         if write.old is None or (item.runs_to_completion and was_resized):
             MarkNew((owner,)).perform(self.simulation)
-        self._world.deleted_workloads.discard(owner)
-        if self._world.store.parent_of(owner):  # its controller may act before its parent undoes it
-            self._world.set_workload(item)
-            controller_of(self._world, owner).sync()
-        Apply((self.amend(item) if self.amend else item,)).perform(self.simulation)
+        world.deleted_workloads.discard(owner)
+        # If a Deployment's ReplicaSet is edited, its controller may act before the Deployment's
+        # controller undoes the edit.
+        if world.store.parent_of(owner):
+            world.set_workload(item)
+            controller_of(world, owner).sync()
+        workload = self.amend(item) if self.amend else item
+        Apply((workload,)).perform(self.simulation)
 
-    def _node(self, node: Node, write: Write) -> None:
-        if write.new is None and _DRAINS_FIRST in node.metadata.finalizers:
+    def _write_node(self, node: Node, write: Write) -> None:
+        if write.new is None and _KARPENTER_FINALIZER in node.metadata.finalizers:
             self.leaving_nodes.append(node.name)
             return
         if write.new is None:
             RemoveNode(node.name).perform(self.simulation)
-            if is_control_plane(node):
+            if is_control_plane(node):  # etcd may lose its quorum, or the last API server may go
                 stop_without_majority(self._world)
             return
         put_node(node, write.old).perform(self.simulation)
 
-    def _pod(self, pod: Pod, write: Write) -> None:
+    def _write_pod(self, pod: Pod, write: Write) -> None:
         world = self._world
-        live = self._world.store.pods.get(pod.key)
+        live = world.store.pods.get(pod.key)
         if pod.metadata.controller is None:
             self._add_subject(Owner(BARE_POD, pod.namespace, pod.name))
         if write.old is None:
@@ -240,79 +283,97 @@ class Writer(Record):
 
     def _delete_pod(self, live: LivePod) -> None:
         self.leaving.append(live)
-        if live.terminating and self.grace_seconds == 0:
+        if live.terminating and self.grace_seconds == 0:  # as with `kubectl delete --force`
             self._world.remove(live.key)
         else:
             self._world.delete(live.key, by=Disruption.DELETED, grace_seconds=self.grace_seconds)
 
     def _update_pod(self, live: LivePod, pod: Pod) -> None:
+        """Replace the stored version of a pod with `pod`, as after a change of its labels."""
         world = self._world
         owner = world.store.workloads.get(live.owner) if live.owner else None
         if owner and pod.labels != live.pod.labels and not may_match(owner.selector, pod.labels):
             self.request.doubt(
                 f"it takes pod {pod.key} from its controller, which is not simulated"
             )
-        was_held = live.pod.holding_finalizers
+        had_finalizers = live.pod.holding_finalizers
         live = world.update_pod(live, pod)
+        # With other labels, the pod may count towards other disruption budgets.
         self.simulation.disruption.rewrite(pod.namespace)
-        if live.terminating and was_held and not world.is_dead(live.node):
+        if live.terminating and had_finalizers and not world.is_dead(live.node):
+            # The update may have removed the finalizers that kept the pod.
             world.remove(live.key)
         elif not (live.node or live.terminal):
+            # The scheduler tries a Pending pod again after an update.
             world.queue.remove(live.key)
             world.enqueue(live)
 
     def _put_other(self, item: Object, write: Write) -> None:
+        """Create or update an object that is not a workload, a pod or a node."""
+        world = self._world
         if isinstance(item, PodDisruptionBudget):
             self.simulation.disruption.rewrite(item.namespace, [item])
             return
         if isinstance(item, PersistentVolume) and write.old is None:
             item = replace(item, status=PersistentVolumeStatus(phase="Available"))
-        self._world.set_objects([item])
-        self._follow(item)
-        claims = self._world.snapshot.all(PersistentVolumeClaim).values()
-        # The labels of a volume matter only to a claim that selects volumes by them.
-        unbound = (
-            claim
-            for claim in claims
-            if not claim.spec.volume_name and (write.changes_spec or claim.spec.selector)
-        )
-        if isinstance(item, PersistentVolume) and (claim := next(unbound, None)):
-            self.request.doubt(f"whether {ObjectName.of(claim)} binds to it is not simulated")
+        world.set_objects([item])
+        self._react_to(item)
+        if isinstance(item, PersistentVolume):
+            self._doubt_binding_of_volume(write)
         if isinstance(item, HorizontalPodAutoscaler):
-            for target in self._within_limits(item):
-                self._workload(target, Write(self._world.store.workloads[Owner.of(target)], target))
+            scaled = self._scaled_into_limits(item)
+            if scaled is not None:
+                self._write_workload(scaled, Write(world.store.workloads[Owner.of(scaled)], scaled))
 
-    def _within_limits(self, scaler: HorizontalPodAutoscaler) -> Iterator[Workload]:
-        """Yield the autoscaler's workload, if its replicas must change to be within the limits."""
+    def _doubt_binding_of_volume(self, write: Write) -> None:
+        """Note a doubt for the first unbound claim that may bind to the written volume."""
+        for claim in self._world.snapshot.all(PersistentVolumeClaim).values():
+            # The labels of a volume matter only to a claim that selects volumes by them.
+            if not claim.spec.volume_name and (write.changes_spec or claim.spec.selector):
+                self.request.doubt(f"whether {ObjectName.of(claim)} binds to it is not simulated")
+                return
+
+    def _scaled_into_limits(self, scaler: HorizontalPodAutoscaler) -> Workload | None:
+        """Return the autoscaler's workload with its replicas moved between the minimum and maximum.
+
+        Return None if there is no such workload, or if its replicas stay as they are.
+        """
         reference = scaler.spec.scale_target_ref
-        item = self._world.store.workloads.get(
-            Owner(scaled_kind(reference), scaler.namespace, reference.name)
-        )
-        if isinstance(item, Scalable) and item.replicas:
-            replicas = max(scaler.minimum, min(item.replicas, scaler.maximum))
-            yield from [item.with_replicas(replicas)] if replicas != item.replicas else []
+        owner = Owner(scaled_kind(reference), scaler.namespace, reference.name)
+        workload = self._world.store.workloads.get(owner)
+        # A HorizontalPodAutoscaler leaves a workload with 0 replicas alone.
+        if not isinstance(workload, Scalable) or not workload.replicas:
+            return None
+        replicas = max(scaler.minimum, min(workload.replicas, scaler.maximum))
+        return workload.with_replicas(replicas) if replicas != workload.replicas else None
 
     def _delete_other(self, item: Object) -> None:
+        """Delete an object that is not a workload, a pod or a node.
+
+        A claim or a volume that is in use only gets a deletion timestamp.
+        """
         world = self._world
         if self._is_in_use(item):
             metadata = replace(item.metadata, deletion_timestamp=world.timestamp())
             world.set_objects([replace(item, metadata=metadata)])
             return
         if isinstance(item, Namespace):
-            self._collect_garbage(lambda each: each.namespace == item.name, item.name)
+            self._collect_garbage(lambda other: other.namespace == item.name, item.name)
+            # The empty name stands for all ConfigMaps or Secrets of the namespace.
             self.request.rewritten.update(
                 {(kind, item.name, ""): Contents(exists=False) for kind in CONFIG_KINDS}
             )
         self._remove_other(item)
 
     def _remove_other(self, item: Object) -> None:
+        """Take an object out of the cluster, once nothing keeps it any more."""
         world = self._world
         if world.snapshot.get(type(item), key_of(item)) is None:
             return  # it has gone with its owner
         world.cache.set_snapshot(world.snapshot.without_object(type(item), key_of(item)))
         if isinstance(item, PodDisruptionBudget):
             world.budgets = BudgetIndex(world.snapshot.all(PodDisruptionBudget))
-        self._follow(item)
+        self._react_to(item)
 
     def _is_in_use(self, item: Object) -> bool:
         """Return whether a finalizer keeps a claim for its pod, or a volume for its claim."""
@@ -320,11 +381,11 @@ class Writer(Record):
             return self._world.store.user_of(item) is not None
         claims = self._world.snapshot.all(PersistentVolumeClaim).values()
         return isinstance(item, PersistentVolume) and any(
-            each.spec.volume_name == item.name for each in claims
+            claim.spec.volume_name == item.name for claim in claims
         )
 
-    def _follow(self, item: Object) -> None:
-        """Let admission, blocked controllers and waiting pods see a changed object."""
+    def _react_to(self, item: Object) -> None:
+        """Let admission, controllers and Pending pods react to a written or deleted object."""
         world = self._world
         world.admission.follow(world.snapshot)
         if isinstance(item, ServiceAccount):
@@ -332,16 +393,23 @@ class Writer(Record):
                 world.starts.created_accounts.add(key_of(item))
             retry_starts(world)
         world.last_change = world.pods_changed_at = world.now
+
+        # Controllers whose pods were refused during the simulation try again.
         for namespace in sorted({owner.namespace for owner in world.blocked.reasons}):
-            for owner, at in world.blocked.plan_retries(namespace, world.now, world.choose):
-                world.event_queue.add(at, RESYNC, owner)
-        for short in _lacking_pods(world.initial.snapshot):
-            if (owner := Owner.of(short)) in world.store.workloads and _may_refuse(item, short):
+            for owner, retry_time in world.blocked.plan_retries(namespace, world.now, world.choose):
+                world.event_queue.add(retry_time, RESYNC, owner)
+        # So do those that have lacked pods from the start, if this object may be the reason.
+        for workload in _workloads_lacking_pods(world.initial.snapshot):
+            owner = Owner.of(workload)
+            if owner in world.store.workloads and _affects_admission_of(item, workload):
                 world.watched.add(world.store.top_owner(owner))
-                world.dirty[owner] = None
-        for key in [] if isinstance(item, _OF_ADMISSION) else sorted(world.cache.waiting):
-            world.queue.remove(key)
-            world.enqueue(world.store.pods[key])
+                world.dirty[owner] = None  # `dirty` is the ordered set of the workloads to sync
+
+        # Any other object, such as a StorageClass, may let the scheduler place a Pending pod.
+        if not isinstance(item, _ADMISSION_KINDS):
+            for key in sorted(world.cache.waiting):
+                world.queue.remove(key)
+                world.enqueue(world.store.pods[key])
 
 
 def put_node(node: Node, old: Object | None) -> PutNode:
@@ -351,15 +419,20 @@ def put_node(node: Node, old: Object | None) -> PutNode:
     return PutNode(node)
 
 
-def _lacking_pods(snapshot: Snapshot) -> list[Workload]:
+def _workloads_lacking_pods(snapshot: Snapshot) -> list[Workload]:
     """Return the workloads whose controllers have not created all their pods."""
-    parents = snapshot.all(Deployment).values()
-    return [*short_workloads(snapshot), *(d for d in parents if has_failure_on_record(snapshot, d))]
+    # `short_workloads` has only the direct owners of pods, and so no Deployment.
+    deployments = snapshot.all(Deployment).values()
+    failing = (item for item in deployments if has_failure_on_record(snapshot, item))
+    return [*short_workloads(snapshot), *failing]
 
 
-def _may_refuse(item: Object, workload: Workload) -> bool:
-    """Return whether admission reads this object for the pods of a workload."""
+def _affects_admission_of(item: Object, workload: Workload) -> bool:
+    """Return whether admission reads the object `item` when it judges the pods of a workload."""
     spec = workload.template.spec
     if isinstance(item, PriorityClass | RuntimeClass):
         return item.name in (spec.priority_class_name, spec.runtime_class_name)
-    return isinstance(item, _OF_ADMISSION) and workload.namespace == (item.namespace or item.name)
+    # For a Namespace, which has no namespace itself, its name counts.
+    return isinstance(item, _ADMISSION_KINDS) and workload.namespace == (
+        item.namespace or item.name
+    )

@@ -10,11 +10,8 @@ from collections.abc import Collection
 
 from kschedx.base.record import replace
 from kschedx.base.words import join_few_names
-from kschedx.changes.deploy.manifests.plan import (
-    delete_objects,
-    plan_writes,
-    without_pods_of,
-)
+from kschedx.changes.deploy.manifests.plan import delete_objects, without_pods_of
+from kschedx.changes.deploy.manifests.planning import plan_writes
 from kschedx.changes.deploy.manifests.simulated import ManifestApply
 from kschedx.changes.deploy.simulated import SimulatedScript
 from kschedx.changes.detection.manifests import with_workloads

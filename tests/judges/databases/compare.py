@@ -7,7 +7,8 @@ import shlex
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
-from kschedx.changes.deploy.manifests.plan import ManifestChange, plan_apply
+from kschedx.changes.deploy.manifests.plan import ManifestChange
+from kschedx.changes.deploy.manifests.planning import plan_apply
 from kschedx.changes.scenarios.rollout.description import describe
 from kschedx.changes.scenarios.rollout.report import RolloutRun
 from kschedx.model.api.json_patch import patched

@@ -11,7 +11,8 @@ from kschedx.advice.edits.drains import SetOperatorField
 from kschedx.advice.edits.edit import PodEdit
 from kschedx.advice.fix import Fix
 from kschedx.answers.why import WhyQuestion, why
-from kschedx.changes.deploy.manifests.plan import ManifestChange, plan_apply
+from kschedx.changes.deploy.manifests.plan import ManifestChange
+from kschedx.changes.deploy.manifests.planning import plan_apply
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.references import ObjectIdentity

@@ -1,4 +1,12 @@
-"""The commands of Helm, each as the sequence of writes and waits that it consists of.
+"""Simulates `helm install`, `upgrade`, `rollback` and `uninstall` as a series of writes and waits.
+
+An upgrade renders the chart, runs hooks, applies the objects, deletes those that the chart no
+longer has, waits, and may roll back. Each such step is a "part": a small `Command` that the
+generators here yield. The caller simulates each part before it asks for the next, so the next can
+depend on whether it has failed.
+
+Only a live cluster shows a release as Helm has stored it. With a snapshot, the release is inferred
+from annotations, and whatever stays unknown is reported as a `Doubt`.
 
 Upstream: Helm pkg/action install.go, upgrade.go, rollback.go, uninstall.go and hooks.go (v4.2.0).
 
@@ -58,22 +66,22 @@ from kschedx.model.snapshot.admission.field_owners import fields_by_manager
 from kschedx.model.snapshot.admission.object_options import ObjectOptions
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.model.snapshot.files.hooks import BEFORE_CREATION
-from kschedx.model.snapshot.kinds import BY_TYPE
+from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.apply import Method
 from kschedx.replay.apiserver.documents import metadata_of
 from kschedx.replay.apiserver.errors import RefusedError
 from kschedx.replay.apiserver.named import Named
 
 Parts = Generator[Command, None, bool]
-"""Some parts of a command. The result is whether they have succeeded."""
-_CREATING: Final = Method(tool=HELM, server_side=False)
-_FORGETS_VALUES: Final = (
+"""A generator that yields parts of a command, and returns whether they have succeeded."""
+_CLIENT_SIDE_METHOD: Final = Method(tool=HELM, server_side=False)
+_DROPPED_VALUES_NOTE: Final = (
     "Helm drops values that the release has now: --reset-then-reuse-values keeps them"
 )
-_UNSEEN_REFUSALS: Final = (
+_UNSEEN_REFUSALS_DOUBT: Final = (
     "a snapshot does not show all objects and field owners for which Helm could refuse it"
 )
-_HOW_TO_KEEP: Final = (
+_HOW_TO_KEEP_CLAIM: Final = (
     "Helm keeps a claim to which an earlier upgrade has added helm.sh/resource-policy=keep"
 )
 
@@ -82,11 +90,12 @@ class HelmCommand(ChangingCommand, kw_only=True):
     """`helm install`, `upgrade`, `rollback` or `uninstall` for one release."""
 
     call: KubectlCall
+    """The parsed arguments and flags. Helm's have the same syntax as kubectl's."""
     release: str
     timeout: int
     renderer: ChartRenderer
     installed: Callable[[ReleaseName], History | None]
-    """The function that reads a release from the live cluster; it gives None for a snapshot."""
+    """A function that reads a release from the live cluster, or returns None for a snapshot."""
 
     def parts(self, progress: Progress) -> Iterator[Command]:
         namespace = self.call.text("namespace") or progress.server().snapshot.context_namespace
@@ -108,13 +117,16 @@ class HelmCommand(ChangingCommand, kw_only=True):
 
 
 class RenderingPhase(KnownResult, kw_only=True):
-    """The part of a command in which it renders its chart."""
+    """The part in which a command renders its chart.
+
+    It changes nothing, but lets the search for a fix render the chart again with other values.
+    """
 
     upgrade: Upgrade
 
 
 class _Action(Record, dict=True):
-    """One command in one simulation. It has a method for each verb."""
+    """One Helm command in one simulation. For each verb, a method of that name yields the parts."""
 
     command: HelmCommand
     release: ReleaseName
@@ -123,13 +135,14 @@ class _Action(Record, dict=True):
     def install(self) -> Parts:
         call = self.command.call
         history = self._history
-        is_free = history.status in (UNINSTALLED, FAILED) and (
+        # --replace and `upgrade --install` may reuse the name of an uninstalled or failed release.
+        can_reuse_name = history.status in (UNINSTALLED, FAILED) and (
             call.verb == "upgrade" or call.is_set("replace")
         )
-        if history.revisions and not is_free:
+        if history.revisions and not can_reuse_name:
             raise RefusedError(f"{self.release} exists already", "use helm upgrade --install")
         new = yield from self._render(None)
-        yield from self._namespace()
+        yield from self._ensure_namespace()
         succeeds = yield from self._deploy("install", new, None)
         if not succeeds and self._undoes_failure:
             yield self.report(notes=["Helm then uninstalls the release"])
@@ -141,40 +154,37 @@ class _Action(Record, dict=True):
         if history.status == UNINSTALLED and self.command.call.is_set("install"):
             return (yield from self.install())
         if history.status == UNINSTALLED:
-            raise self._not_installed("check its namespace, or add --install")
+            raise self._not_installed_error("check its namespace, or add --install")
         if history.status.startswith("pending"):
             raise RefusedError(
                 f"another operation on {self.release} is in progress",
                 "wait for it, or end it with helm rollback",
             )
-        good = history.deployed
-        new = yield from self._render(good or history.newest)
-        succeeds = yield from self._deploy("upgrade", new, good or history.newest)
-        if not succeeds and self._undoes_failure and good is not None:
-            if good.content is None:
-                yield self.report(
-                    doubts=[
-                        _of_snapshot("only the live cluster shows what Helm then rolls back to")
-                    ]
-                )
-            else:
-                is_undone = yield from self._deploy("rollback", good, new)
-                yield self.report(
-                    notes=[
-                        "Helm then rolls the release "
-                        f"back{'' if is_undone else ', which fails too'}"
-                    ]
-                )
-        return succeeds
+        last_good = history.deployed
+        base = last_good or history.newest
+        new = yield from self._render(base)
+        succeeds = yield from self._deploy("upgrade", new, base)
+        if succeeds or not self._undoes_failure or last_good is None:
+            return succeeds
+        if last_good.content is None:
+            doubt = _snapshot_doubt("only the live cluster shows what Helm then rolls back to")
+            yield self.report(doubts=[doubt])
+        elif (yield from self._deploy("rollback", last_good, new)):
+            yield self.report(notes=["Helm then rolls the release back"])
+        else:
+            yield self.report(notes=["Helm then rolls the release back, which fails too"])
+        return False
 
     def rollback(self) -> Parts:
         history = self._history
-        stated = int((*self.command.call.arguments, "0")[1])
+        arguments = self.command.call.arguments
+        requested = int(arguments[1]) if len(arguments) > 1 else 0
         if not history.revisions:
-            raise self._not_installed("check its namespace")
-        number = stated or history.last - 1
+            raise self._not_installed_error("check its namespace")
+        number = requested or history.last - 1  # to Helm, 0 means the previous revision
         target, _ = history.revisions.get(number, (None, ""))
-        if not history.is_whole and (stated or target is None or target.content is None):
+        # A snapshot shows no revision numbers, and only the script's own revisions have content.
+        if not history.is_whole and (requested or target is None or target.content is None):
             raise UndecidedError(
                 f"only the live cluster shows the earlier revisions of {self.release}",
                 DoubtCode.NOT_READ,
@@ -188,22 +198,24 @@ class _Action(Record, dict=True):
         history = self._history
         if history.status == UNINSTALLED:
             if not (history.revisions or (history.is_whole and call.is_set("ignore-not-found"))):
-                raise self._not_installed("check its namespace")
-            history.revisions.clear()
+                raise self._not_installed_error("check its namespace")
+            history.revisions.clear()  # at most the history was left, by --keep-history
             return True
-        last = history.newest
-        if not (yield from self._hooks(last, "pre-delete")):
+        newest = history.newest
+        if not (yield from self._run_hooks(newest, "pre-delete")):
             return False
-        yield from self._delete(last, keep=None, waits=self._waits)
-        history.revisions[history.last] = last, UNINSTALLED
+        yield from self._delete(newest, keep=None, waits=self._waits)
+        history.revisions[history.last] = newest, UNINSTALLED
         if not call.is_set("keep-history"):
             history.revisions.clear()
-        return (yield from self._hooks(last, "post-delete"))
+        return (yield from self._run_hooks(newest, "post-delete"))
 
     def report(self, **facts: Any) -> Command:
-        return KnownResult(**self._part(), request=Request(**facts))
+        """Return a part that only reports `facts`: fields of `Request`, such as `notes`."""
+        return KnownResult(**self._part_fields(), request=Request(**facts))
 
-    def _part(self, *named: Named) -> dict[str, Any]:
+    def _part_fields(self, *named: Named) -> dict[str, Any]:
+        """Return the constructor arguments that all parts share, for a part about these objects."""
         selection = Selection(named, self.release.namespace)
         return {
             "line": self.command.line,
@@ -218,22 +230,26 @@ class _Action(Record, dict=True):
 
     @cached_property
     def _history(self) -> History:
+        """The release's revisions. The server keeps them for the later commands of the script."""
         server = self.progress.server()
         if self.release not in server.releases:
             if (live := self.command.installed(self.release)) is not None:
+                # Each simulation adds revisions to its own copy.
                 server.releases[self.release] = History(dict(live.revisions))
             else:
-                is_seen = any(
+                # In a snapshot, only annotated objects show that the release is installed.
+                is_installed = any(
                     objects_of_release(server.snapshot, self.release.namespace, self.release.name)
                 )
                 server.releases[self.release] = History(
-                    {1: (ReleaseRevision(self.release), DEPLOYED)} if is_seen else {},
+                    {1: (ReleaseRevision(self.release), DEPLOYED)} if is_installed else {},
                     is_whole=False,
                 )
         history: History = server.releases[self.release]
         return history
 
-    def _not_installed(self, hint: str) -> Exception:
+    def _not_installed_error(self, hint: str) -> Exception:
+        """Return the error for a missing release. A snapshot cannot prove that it is missing."""
         if self._history.is_whole:
             return RefusedError(f"{self.release} is not installed", hint)
         return UndecidedError(
@@ -246,86 +262,93 @@ class _Action(Record, dict=True):
 
     @property
     def _waits(self) -> bool:
-        return self._undoes_failure or self.command.call.text("wait", "false") not in (
-            "false",
-            "hookOnly",
-        )
+        """Whether Helm waits for the release's objects, which --atomic implies."""
+        wait = self.command.call.text("wait", "false")
+        return self._undoes_failure or wait not in ("false", "hookOnly")
 
     def _render(self, base: ReleaseRevision | None) -> Generator[Command, None, ReleaseRevision]:
+        """Render the chart, and return the new revision. `base` is None for an install."""
         server = self.progress.server()
-        renderer = self.command.renderer
         line = self.command.line
         number = self._history.last + 1
-        good = self._history.good_numbers
-        renderer = renderer.with_arguments(server.helm_arguments.get(line, ()))
-        upgrade = Upgrade(line, self.release, renderer, number, base, server.release, good)
-        yield RenderingPhase(**self._part(), request=Request(), upgrade=upgrade)
+        good_numbers = self._history.good_numbers
+        renderer = self.command.renderer.with_arguments(server.helm_arguments.get(line, ()))
+        upgrade = Upgrade(line, self.release, renderer, number, base, server.release, good_numbers)
+        yield RenderingPhase(**self._part_fields(), request=Request(), upgrade=upgrade)
         try:
             new = renderer.revision(self.release, number, base, server.release)
         except UnknownKindError as error:
-            if server.written:
+            if server.written:  # an earlier command may have installed the kind's definition
                 raise UndecidedError(f"{error.message}, unless the script adds it") from None
             raise
         if not self.command.call.is_set("take-ownership"):
             require_creatable(new, base, server, renderer.workstation)
-        unseen = () if self._history.is_whole else (_UNSEEN_REFUSALS,)
-        notes = [_FORGETS_VALUES] if renderer.forgets_values(base) else []
-        yield self.report(
-            doubts=[_of_snapshot(each) for each in (*new.doubts, *unseen)], notes=notes
-        )
+        doubts = [_snapshot_doubt(message) for message in new.doubts]
+        if not self._history.is_whole:
+            doubts.append(_snapshot_doubt(_UNSEEN_REFUSALS_DOUBT))
+        notes = [_DROPPED_VALUES_NOTE] if renderer.forgets_values(base) else []
+        yield self.report(doubts=doubts, notes=notes)
         return replace(new, server_side=self._is_server_side(base))
 
-    def _is_server_side(self, model: ReleaseRevision | None) -> bool | None:
-        """Return how Helm applies. Without the flag, Helm 4 does as it did for `model`."""
+    def _is_server_side(self, revision: ReleaseRevision | None) -> bool | None:
+        """Return whether Helm applies server-side; None if that is not known.
+
+        Without --server-side, Helm 4 does as it did for `revision`, and installs server-side.
+        """
         if self.command.renderer.workstation.has_helm_3:
             return False
-        by_default = model.is_server_side if model else True
+        by_default = revision.is_server_side if revision else True
         return {"true": True, "false": False}.get(self.command.call.text("server-side"), by_default)
 
-    def _namespace(self) -> Iterator[Command]:
-        known = self.progress.server().snapshot.all(Namespace)
+    def _ensure_namespace(self) -> Iterator[Command]:
+        """Create the release's namespace if it is missing, or refuse without --create-namespace."""
+        namespaces = self.progress.server().snapshot.all(Namespace)
         name = self.release.namespace
-        if known and name not in known:
-            if not self.command.call.is_set("create-namespace"):
-                raise RefusedError(f"no Namespace {name}", "add --create-namespace")
-            yield WriteManifests(
-                **self._part(
-                    *named_in({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}})
-                ),
-                method=_CREATING,
-            )
+        # If the input has no Namespace objects at all, it is not known which ones exist.
+        if not namespaces or name in namespaces:
+            return
+        if not self.command.call.is_set("create-namespace"):
+            raise RefusedError(f"no Namespace {name}", "add --create-namespace")
+        manifest = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}}
+        yield WriteManifests(**self._part_fields(*named_in(manifest)), method=_CLIENT_SIDE_METHOD)
 
     def _deploy(self, event: str, new: ReleaseRevision, base: ReleaseRevision | None) -> Parts:
+        """Replace the revision `base` with `new`. `event` is "install", "upgrade" or "rollback"."""
         assert new.content is not None
-        succeeds = yield from self._hooks(new, f"pre-{event}")
+        succeeds = yield from self._run_hooks(new, f"pre-{event}")
         created = []
         if succeeds:
             created = self._new_objects(new.content, base)
-            succeeds = yield from self._run(
-                self._apply(event, new.content, base, server_side=self._is_server_side(new))
+            apply = self._make_apply_part(
+                event, new.content, base, server_side=self._is_server_side(new)
             )
+            succeeds = yield from self._run(apply)
         if succeeds and base is not None:
             yield from self._delete(base, keep=new.content.objects, waits=False)
         if succeeds and self._waits:
             succeeds = yield from self._wait_for(new.content)
         if succeeds:
-            succeeds = yield from self._hooks(new, f"post-{event}")
+            succeeds = yield from self._run_hooks(new, f"post-{event}")
         if not succeeds and created and self.command.call.is_set("cleanup-on-fail") and base:
-            yield _Delete(**self._part(*created), waits=False)
+            yield _Delete(**self._part_fields(*created), waits=False)
             yield self.report(notes=["Helm then deletes the objects that it has created"])
         self._history.add(new, DEPLOYED if succeeds else FAILED)
         return succeeds
 
     def _new_objects(self, content: Content, base: ReleaseRevision | None) -> list[Named]:
+        """Return the objects that `content` adds, which --cleanup-on-fail would delete again."""
         snapshot = self.progress.server().snapshot
+        objects = content.objects
         if base is not None and base.content is not None:
-            return [
-                named for name, named in content.objects.items() if name not in base.content.objects
-            ]
-        held = ((name, named) for name, named in content.objects.items() if named.type)
-        return [named for name, named in held if stored_object(named, name, snapshot) is None]
+            return [named for name, named in objects.items() if name not in base.content.objects]
+        # Without the old manifests, this is only known for the kinds that snapshots hold.
+        return [
+            named
+            for name, named in objects.items()
+            if named.type and stored_object(named, name, snapshot) is None
+        ]
 
-    def _apply(
+    def _make_apply_part(
         self,
         event: str,
         content: Content,
@@ -333,6 +356,7 @@ class _Action(Record, dict=True):
         *,
         server_side: bool | None,
     ) -> Command:
+        """Return the part that writes the objects of `content` over those of `base`."""
         call = self.command.call
         server = self.progress.server()
         replaces = call.is_set("force") or call.is_set("force-replace")
@@ -341,8 +365,10 @@ class _Action(Record, dict=True):
                 "Helm cannot replace objects that it applies server-side",
                 "use --force-conflicts instead, or add --server-side=false",
             )
-        for named in base.live.values() if base and server_side else ():
-            server.known.learn(named.in_namespace(self.release.namespace))
+        if base and server_side:
+            # The live objects show who owns each field, and so which conflicts there are.
+            for named in base.live.values():
+                server.known.learn(named.in_namespace(self.release.namespace))
         method = Method(
             tool=HELM,
             server_side=server_side,
@@ -351,19 +377,20 @@ class _Action(Record, dict=True):
             forces_conflicts=call.is_set("force-conflicts"),
         )
         if base and (event == "rollback" or not base.is_server_side):
-            # Helm first takes over the fields that it has written client-side. A dry run cannot,
-            # so it sends the resulting object. The simulation finds the conflicts with others.
+            # Helm first takes over the fields that it has written client-side. A dry run on the
+            # real server cannot do that, so it sends the resulting object client-side instead.
+            # Conflicts with other field managers are still found by the simulation.
             method = replace(method, sent_as=replace(method, server_side=False))
-        last = base.content.objects if base and base.content else {}
-        part = self._part(*content.objects.values())
+        last_applied = base.content.objects if base and base.content else {}
+        fields = self._part_fields(*content.objects.values())
         absent = () if event == "rollback" else self._absent_objects(content, base)
-        return WriteManifests(**part, method=method, last=last, absent=absent)
+        return WriteManifests(**fields, method=method, last=last_applied, absent=absent)
 
     def _absent_objects(self, content: Content, base: ReleaseRevision | None) -> list[ObjectName]:
-        """Return the ConfigMaps and Secrets that Helm creates, if it does not refuse the command.
+        """Return the new ConfigMaps and Secrets that cannot exist yet if Helm accepts the command.
 
-        Helm refuses to write over an object that is no part of the release. But it adopts one
-        that has the marks of the release, which an earlier revision may have left behind.
+        Helm refuses to write over an object that is no part of the release. But it adopts one that
+        has the release's annotations, which an earlier revision may have left behind.
         """
         history = self._history
         if self.command.call.is_set("take-ownership"):
@@ -387,9 +414,9 @@ class _Action(Record, dict=True):
     def _delete(
         self, revision: ReleaseRevision, keep: Collection[ObjectName] | None, *, waits: bool
     ) -> Iterator[Command]:
-        """Delete the objects of a revision, but for `keep` and those that an annotation keeps.
+        """Delete the objects of a revision, except `keep` and those that an annotation protects.
 
-        `keep` is None in an uninstall.
+        `keep` has the objects of the new revision, and is None in an uninstall.
         """
         snapshot = self.progress.server().snapshot
         cascade = self.command.call.text("cascade")
@@ -397,42 +424,31 @@ class _Action(Record, dict=True):
             objects = revision.content.objects
         else:
             items = objects_of_release(snapshot, self.release.namespace, self.release.name)
-            objects = {
-                ObjectName.of(each): Named(BY_TYPE[type(each)], each.name, each.namespace)
-                for each in items
-            }
+            objects = {ObjectName.of(item): Named.of(item) for item in items}
             yield self.report(notes=[UNSEEN_IN_RELEASES])
 
-        def is_kept(name: ObjectName, named: Named) -> bool:
-            stored = stored_object(named, name, snapshot)
-            manifest = metadata_of(named.manifest)
-            options = ObjectOptions(snapshot, stored, manifest, last=manifest)
-            if keep is not None:
-                return options.has(HELM_KEEP)
-            if named.manifest:
-                # Helm deletes only what has no policy at all (pkg/action/resource_policy.go).
-                return HELM_KEEP_AT_UNINSTALL.key in manifest.metadata.annotations
-            if stored is None or not options.is_live(HELM_KEEP_AT_UNINSTALL):
-                return False
-            if (is_own := _has_set_keep(self.progress.server().first.original(stored))) is None:
-                unsure.append(
-                    f"Helm keeps {name} only if its chart has the annotation that says so"
-                )
-            return is_own is not False
-
-        unsure: list[str] = []
         dropped = {name: named for name, named in objects.items() if name not in (keep or ())}
-        if kept := [name for name, named in dropped.items() if is_kept(name, named)]:
-            yield self.report(
-                notes=[f"Helm keeps {join_few_names(list(map(str, kept)))}"],
-                doubts=list(map(_of_snapshot, unsure)),
+        kept: list[ObjectName] = []
+        doubts: list[Doubt] = []
+        for name, named in dropped.items():
+            is_kept = _is_kept_by_policy(
+                name, named, snapshot, self.progress, is_uninstall=keep is None
             )
-        gone = [named for name, named in dropped.items() if name not in kept]
-        if any(named.kind.name == PersistentVolumeClaim.kind_name for named in gone):
-            yield self.report(notes=[_HOW_TO_KEEP])
-        if gone:
+            if is_kept or is_kept is None:
+                kept.append(name)
+            if is_kept is None:
+                message = f"Helm keeps {name} only if its chart has the annotation that says so"
+                doubts.append(_snapshot_doubt(message))
+        if kept:
+            note = f"Helm keeps {join_few_names(list(map(str, kept)))}"
+            yield self.report(notes=[note], doubts=doubts)
+
+        deleted = [named for name, named in dropped.items() if name not in kept]
+        if any(named.kind.name == PersistentVolumeClaim.kind_name for named in deleted):
+            yield self.report(notes=[_HOW_TO_KEEP_CLAIM])
+        if deleted:
             yield _Delete(
-                **self._part(*reversed(gone)),
+                **self._part_fields(*reversed(deleted)),
                 waits=waits,
                 follows_apply=bool(keep),
                 timeout=self.command.timeout,
@@ -441,78 +457,110 @@ class _Action(Record, dict=True):
             )
 
     def _wait_for(self, content: Content) -> Parts:
+        """Wait for the rollouts of a revision's workloads, as --wait does."""
         snapshot = self.progress.server().snapshot
-        stored = (
-            (named, stored_object(named, name, snapshot)) for name, named in content.objects.items()
-        )
-        rolling = [
-            named
-            for named, item in stored
-            if isinstance(item, Rollable) and item.replaces_pods and not item.paused
-        ]
+        workloads = []
+        for name, named in content.objects.items():
+            item = stored_object(named, name, snapshot)
+            if isinstance(item, Rollable) and item.replaces_pods and not item.paused:
+                workloads.append(named)
         command = self.command
         is_legacy = command.call.text("wait") == "legacy" or command.renderer.workstation.has_helm_3
         condition = "mostly-rolled-out" if is_legacy else "rollout"
-        wait = WaitFor(**self._part(*rolling), condition=condition, timeout=command.timeout)
+        wait = WaitFor(
+            **self._part_fields(*workloads), condition=condition, timeout=command.timeout
+        )
         return (yield from self._run(wait))
 
-    def _hooks(self, revision: ReleaseRevision, event: str) -> Parts:
+    def _run_hooks(self, revision: ReleaseRevision, event: str) -> Parts:
+        """Run the hooks for an event such as "pre-upgrade", and stop at the first that fails."""
         hooks = [] if self.command.call.is_set("no-hooks") else revision.hooks(event)
-        for number, hook in enumerate(hooks):
-            if not (yield from self._hook(hook, revision)):
+        for position, hook in enumerate(hooks):
+            if not (yield from self._run_hook(hook, revision)):
                 yield self.report(notes=[f"Helm stops at its {event} hook {hook.name}"])
                 yield from self._delete_hooks([hook], "hook-failed")
-                yield from self._delete_hooks(hooks[:number], "hook-succeeded")
+                yield from self._delete_hooks(hooks[:position], "hook-succeeded")
                 return False
         yield from self._delete_hooks(hooks[::-1], "hook-succeeded")
         return True
 
-    def _hook(self, hook: Named, revision: ReleaseRevision) -> Parts:
-        part = self._part(hook)
+    def _run_hook(self, hook: Named, revision: ReleaseRevision) -> Parts:
+        """Create a hook's object. For a Job or a Pod, also wait until its pods have started."""
+        fields = self._part_fields(hook)
         server_side = bool(self._is_server_side(revision))
-        method = replace(_CREATING, server_side=server_side, is_strict=server_side)
+        method = replace(_CLIENT_SIDE_METHOD, server_side=server_side, is_strict=server_side)
         if not (yield from self._delete_hooks([hook], BEFORE_CREATION)):
             return False
         if hook.type not in (Job, Pod):
-            return (yield from self._run(WriteManifests(**part, method=method)))
-        for step in (
-            WriteManifests(**part, mode="create", method=method),
-            WaitFor(**part, condition="started", timeout=self.command.timeout),
-        ):
-            if not (yield from self._run(step)):
+            return (yield from self._run(WriteManifests(**fields, method=method)))
+        create = WriteManifests(**fields, mode="create", method=method)
+        wait = WaitFor(**fields, condition="started", timeout=self.command.timeout)
+        for part in (create, wait):
+            if not (yield from self._run(part)):
                 return False
-        yield _Delete(**part, grace_seconds=0, in_foreground=True)  # its pods end
+        # This deletion stands for the hook's pods running to completion, which frees their room.
+        yield _Delete(**fields, grace_seconds=0, in_foreground=True)
         yield self.report(notes=["hooks are assumed to succeed once their pods have started"])
         return True
 
     def _delete_hooks(self, hooks: Sequence[Named], policy: str) -> Parts:
-        """Delete the hooks that have this policy. Helm never deletes a definition."""
+        """Delete the hooks whose helm.sh/hook-delete-policy includes `policy`."""
         for hook in hooks:
             policies = HELM_HOOKS.delete_policies(metadata_of(hook.manifest))
-            kind = role_of(hook.kind, hook.name)
-            # The rights and the routes of a hook are meant to go with it.
-            is_followed = kind in (KindRole.SIMULATED, KindRole.REFERRED_TO)
-            if policy in policies and is_followed:
+            role = role_of(hook.kind, hook.name)
+            # Helm never deletes a hook that is a CustomResourceDefinition. The RBAC objects and
+            # routes of a hook are meant to go with it, so their deletion must raise no doubt.
+            is_simulated = role in (KindRole.SIMULATED, KindRole.REFERRED_TO)
+            if policy in policies and is_simulated:
                 deletion = _Delete(
-                    **self._part(hook), grace_seconds=0, timeout=self.command.timeout
+                    **self._part_fields(hook), grace_seconds=0, timeout=self.command.timeout
                 )
                 if not (yield from self._run(deletion)):
                     return False
         return True
 
 
-def _of_snapshot(message: str) -> Doubt:
+def _snapshot_doubt(message: str) -> Doubt:
+    """Return a doubt about something that only the live cluster would show."""
     return Doubt(message, is_about_outcome=False, code=DoubtCode.HELM_SNAPSHOT)
 
 
-def _has_set_keep(original: dict[str, Any] | None) -> bool | None:
-    """Return whether Helm has set the annotation that keeps an object; None if that is unknown."""
-    managers = fields_by_manager(original or {})
-    annotations = managers.get(HELM.manager, {}).get("f:metadata", {}).get("f:annotations", {})
-    return f"f:{HELM_KEEP.key}" in annotations if managers else None
+def _is_kept_by_policy(
+    name: ObjectName, named: Named, snapshot: Snapshot, progress: Progress, *, is_uninstall: bool
+) -> bool | None:
+    """Return whether helm.sh/resource-policy saves an object from deletion; None if unknown.
+
+    `named` is the object in the old revision. It has no manifest if only a snapshot shows the
+    release. `snapshot` is the cluster at the time of the deletion.
+    """
+    stored = stored_object(named, name, snapshot)
+    manifest = metadata_of(named.manifest)
+    options = ObjectOptions(snapshot, stored, manifest, last=manifest)
+    if not is_uninstall:
+        return options.has(HELM_KEEP)
+    if named.manifest:
+        # Helm deletes only what has no policy at all (pkg/action/resource_policy.go).
+        return HELM_KEEP_AT_UNINSTALL.key in manifest.metadata.annotations
+    # Without the manifest, the live object has to stand in for it. Its annotation counts only if it
+    # comes from the chart, and was not added by somebody else.
+    if stored is None or not options.is_live(HELM_KEEP_AT_UNINSTALL):
+        return False
+    return _has_helm_set_policy(progress.server().first.original(stored))
+
+
+def _has_helm_set_policy(document: dict[str, Any] | None) -> bool | None:
+    """Return whether Helm owns an object's resource-policy annotation; None if that is unknown."""
+    fields_of_managers = fields_by_manager(document or {})
+    if not fields_of_managers:
+        return None
+    helm_fields = fields_of_managers.get(HELM.manager, {})
+    annotations = helm_fields.get("f:metadata", {}).get("f:annotations", {})
+    return f"f:{HELM_KEEP.key}" in annotations
 
 
 class _Delete(DeleteObjects, kw_only=True):
+    """A deletion by Helm, for which a missing object is no error."""
+
     ignores_missing: bool = True
 
     def _if_none_matches(self, server: ScriptServer, request: Request) -> None:

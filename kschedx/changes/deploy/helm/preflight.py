@@ -1,4 +1,10 @@
-"""What Helm requires of new objects before it writes any: a known kind, and no other owner."""
+"""The checks that Helm makes of a revision's new objects before it writes anything.
+
+Helm refuses an install or upgrade if the cluster does not serve an object's kind, or if the object
+exists already and does not belong to the release. kschedx first tests the owners in the simulated
+cluster. With a live cluster, it also lets the real `helm` test the objects in a dry run, and parses
+Helm's error.
+"""
 
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
@@ -22,11 +28,18 @@ from kschedx.replay.apiserver.errors import RefusedError
 from kschedx.replay.apiserver.named import Named
 
 UNKNOWN_KIND: Final = lazy_compile(r'no matches for kind "(\w+)" in version "([\w./-]+)"')
-_FOREIGN: Final = lazy_compile(r'(\w+) "([\w.:-]+)" in namespace "([\w-]*)" exists and cannot be')
-_OTHER_VALUE: Final = lazy_compile(
+"""Matches Helm's error for a kind that is not served. It captures the kind and the apiVersion."""
+_FOREIGN_OBJECT: Final = lazy_compile(
+    r'(\w+) "([\w.:-]+)" in namespace "([\w-]*)" exists and cannot be'
+)
+"""Matches Helm's error for an object of another owner. It captures the kind, name and namespace."""
+_WRONG_OWNER_MARK: Final = lazy_compile(
     r'key "([\w./-]+)" must equal "[^"]*": current value is "([\w.-]+)"'
 )
-"""Upstream: Helm pkg/action/validate.go checkOwnership."""
+"""Matches each wrong label or annotation in that error. It captures the key and its value.
+
+Upstream: Helm pkg/action/validate.go checkOwnership.
+"""
 
 
 class UnknownKindError(RefusedError):
@@ -43,52 +56,65 @@ def require_creatable(
     server: ScriptServer,
     workstation: Workstation,
 ) -> None:
-    """Raise RefusedError if Helm would not begin to write, and UndecidedError if it cannot tell."""
+    """Raise RefusedError if Helm would refuse the objects that the revision `new` adds to `base`.
+
+    `base` is None for an install. Raises UndecidedError if Helm's dry run fails for another reason.
+    """
     release = new.release
-    own = base.content.objects if base and base.content else {}
-    added = {name: named for name, named in new.content.objects.items() if name not in own}
+    installed = base.content.objects if base and base.content else {}
+    added = {name: named for name, named in new.content.objects.items() if name not in installed}
     for name, named in added.items():
         item = stored_object(named, name, server.snapshot)
-        if isinstance(item, IN_RELEASES) and not is_in_release(
-            item, release.namespace, release.name
-        ):
-            raise _foreign(name, release, item.metadata.annotations)
-    headers = list(_headers(added, server, brings_kinds=new.has_crds and base is None))
-    if not headers or workstation.cluster_options is None:
+        if not isinstance(item, IN_RELEASES):
+            continue
+        if not is_in_release(item, release.namespace, release.name):
+            raise _foreign_object_error(name, release, item.metadata.annotations)
+
+    stubs = list(_stubs_for_dry_run(added, server, installs_crds=new.has_crds and base is None))
+    if not stubs or workstation.cluster_options is None:  # None means that no cluster is live
         return
-    objection = workstation.objection_to(release.namespace, release.name, headers)
-    if found := _FOREIGN.search(objection):
-        marks = dict(_OTHER_VALUE.findall(objection))
-        raise _foreign(ObjectName(found[1], found[3], found[2]), release, marks)
-    if found := UNKNOWN_KIND.search(objection):
-        raise UnknownKindError(found[1], found[2])
+    objection = workstation.objection_to(release.namespace, release.name, stubs)
+    if match := _FOREIGN_OBJECT.search(objection):
+        kind, object_name, namespace = match.groups()
+        annotations = dict(_WRONG_OWNER_MARK.findall(objection))
+        raise _foreign_object_error(ObjectName(kind, namespace, object_name), release, annotations)
+    if match := UNKNOWN_KIND.search(objection):
+        raise UnknownKindError(match[1], match[2])
     if objection:
         raise UndecidedError(safe_message("helm template", objection, ()))
 
 
-def _headers(
-    objects: dict[ObjectName, Named], server: ScriptServer, *, brings_kinds: bool
+def _stubs_for_dry_run(
+    objects: dict[ObjectName, Named], server: ScriptServer, *, installs_crds: bool
 ) -> Iterator[dict[str, Any]]:
-    """Yield the kind and the name of each object about which today's cluster is still right."""
+    """Yield a manifest with only the kind and name for each object that a dry run can judge.
+
+    The real cluster has not seen the script's earlier commands. So an object is skipped if the
+    script may have changed it, or if the script or the chart may still define its custom kind.
+    """
     for name, named in objects.items():
-        header = {key: (named.manifest or {})[key] for key in ("apiVersion", "kind")}
-        may_get_defined = is_custom(header["apiVersion"]) and (brings_kinds or server.written)
+        manifest = named.manifest or {}
+        stub = {"apiVersion": manifest["apiVersion"], "kind": manifest["kind"]}
+        may_get_defined = is_custom(stub["apiVersion"]) and (installs_crds or server.written)
         if not (may_get_defined or server.may_have_written(name)):
-            yield header | {"metadata": {"name": name.name, "namespace": name.namespace}}
+            yield stub | {"metadata": {"name": name.name, "namespace": name.namespace}}
 
 
-def _foreign(name: ObjectName, release: ReleaseName, marks: Mapping[str, str]) -> RefusedError:
-    """Return the error for an object. `marks` has at least its annotations that differ."""
+def _foreign_object_error(
+    name: ObjectName, release: ReleaseName, annotations: Mapping[str, str]
+) -> RefusedError:
+    """Return the error for an existing object that does not belong to `release`.
+
+    `annotations` has at least those of the object's release annotations that name another release.
+    """
     owner = ReleaseName(
-        marks.get(RELEASE_NAMESPACE, release.namespace), marks.get(RELEASE_NAME, release.name)
+        annotations.get(RELEASE_NAMESPACE, release.namespace),
+        annotations.get(RELEASE_NAME, release.name),
     )
     message = f"{name} exists, and is no part of {release}"
-    rename = "give it another name in the values"
-    if owner == release:  # no release has it, so none would lose it
-        return RefusedError(message, f"{rename}, or add --take-ownership to adopt it")
-    hint = (
-        f"to change that release, use -n {owner.namespace}"
-        if owner.name == release.name
-        else rename
-    )
+    hint = "give it another name in the values"
+    if owner == release:  # no other release has the object, so none would lose it
+        return RefusedError(message, f"{hint}, or add --take-ownership to adopt it")
+    if owner.name == release.name:  # the user has probably meant the release in that namespace
+        hint = f"to change that release, use -n {owner.namespace}"
     return RefusedError(f"{message}, but of {owner}", hint)

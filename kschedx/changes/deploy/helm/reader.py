@@ -1,4 +1,9 @@
-"""Reads the Helm commands of one script."""
+"""Turns each Helm line of a script into commands that can be simulated.
+
+For example, `helm uninstall web api` becomes one `HelmCommand` for each release, while `helm list`
+becomes a command without effect. A `Workstation` is the user's machine, with its files, its `helm`
+program and its access to the cluster.
+"""
 
 from __future__ import annotations
 
@@ -21,14 +26,20 @@ from kschedx.model.repository.workstation import Workstation
 
 _DEFAULT_TIMEOUT: Final = "5m"
 _FLAG_OF_VARIABLE: Final = {"HELM_NAMESPACE": "namespace", "HELM_KUBECONTEXT": "kube-context"}
+"""The environment variables that Helm reads, each with the flag that overrides it."""
 
 
 class HelmReader:
-    """Reads words only. Charts and releases are read when a simulation first needs them."""
+    """Parses the Helm lines of one script.
+
+    Charts and installed releases are only read when a simulation first needs them, and are then
+    shared by all simulations of the script.
+    """
 
     def __init__(self, workstation: Workstation) -> None:
         self._workstation = workstation
         self._repositories: dict[str, str] = {}
+        """The URL of each repository that the script has added with `helm repo add`."""
         self._installed = cache(self._read_history)
         self._renderer = cache(self._new_renderer)
 
@@ -40,23 +51,25 @@ class HelmReader:
         )
 
     def _commands(self, call: KubectlCall, line: Line) -> Iterator[Command]:
-        place: dict[str, Any] = {"line": line.number, "program": "helm", "verb": call.verb}
+        common_fields: dict[str, Any] = {"line": line.number, "program": "helm", "verb": call.verb}
         match call.verb, call.arguments:
             case "repo", ["add", name, url]:
                 self._repositories[name] = url
             case "rollback", [_, revision] if not re.fullmatch("[0-9]{1,9}", revision):
                 raise UnreadableError("the revision must be a number")
         if call.verb not in CHANGING_VERBS:
-            yield Command(**place, without_effect="it changes nothing in the cluster")
+            yield Command(**common_fields, without_effect="it changes nothing in the cluster")
         elif call.text("dry-run", "none") not in ("none", "false"):
-            yield Command(**place, without_effect="it is a dry run")
+            yield Command(**common_fields, without_effect="it is a dry run")
         else:
             self._refuse_variables(call)
             timeout = seconds_in(call.text("timeout", _DEFAULT_TIMEOUT), "--timeout")
             renderer = self._renderer(line.words, line.stdin)
-            for release in call.arguments if call.verb == "uninstall" else call.arguments[:1]:
+            # Only `helm uninstall` takes several releases.
+            releases = call.arguments if call.verb == "uninstall" else call.arguments[:1]
+            for release in releases:
                 yield HelmCommand(
-                    **place,
+                    **common_fields,
                     call=call,
                     release=release,
                     timeout=timeout,
@@ -77,18 +90,20 @@ class HelmReader:
     def _new_renderer(self, words: tuple[str, ...], stdin: str | None) -> ChartRenderer:
         call = parse_helm(words[1:])
         repository, _, chart = call.arguments[-1].partition("/")
-        if chart and repository in self._repositories:  # the script has added it
+        # The script's `helm repo add` is never run, so REPO/CHART becomes CHART --repo=URL.
+        if chart and repository in self._repositories:
             flags = {**call.flags, "repo": (self._repositories[repository],)}
             call = replace(call, arguments=(call.arguments[0], chart), flags=flags)
         return ChartRenderer(call, stdin, self._workstation)
 
     def _read_history(self, release: ReleaseName) -> History | None:
+        """Return the revisions of an installed release; None if there is no live cluster to ask."""
         if self._workstation.cluster_options is None:
             return None
-        statuses = self._workstation.history(release.namespace, release.name).items()
+        statuses = self._workstation.history(release.namespace, release.name)
         return History(
             {
-                n: (InstalledRevision(release, n, self._workstation), status)
-                for n, status in statuses
+                number: (InstalledRevision(release, number, self._workstation), status)
+                for number, status in statuses.items()
             }
         )

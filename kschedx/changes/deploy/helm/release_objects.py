@@ -1,4 +1,9 @@
-"""The objects of a snapshot that belong to a Helm release."""
+"""Finds the objects of a Helm release in a snapshot, to tell what an upgrade may delete.
+
+Helm stores the manifests of a release in a Secret, which a snapshot does not have. But it also
+annotates each object with the release's name and namespace. That shows which objects belong to the
+release, at least of the kinds that snapshots hold.
+"""
 
 from collections.abc import Iterator
 from typing import Final
@@ -33,10 +38,14 @@ Other kinds are skipped, because a controller may have copied the release's name
 UNSEEN_IN_RELEASES: Final = (
     "whether Helm deletes ConfigMaps, Secrets, rights or custom resources is not known"
 )
+"""The note for the user on the kinds of a release that a snapshot does not show."""
 
 
 def objects_of_release(cluster: Snapshot, namespace: str, name: str) -> Iterator[Object]:
-    """Yield the objects whose annotations show that they belong to a Helm release."""
+    """Yield the objects whose annotations show that they belong to a Helm release.
+
+    An object with a controller is skipped, because Helm has not created it.
+    """
     kinds: tuple[type[Object], ...] = (*IN_RELEASES, Namespace)
     stored = (item for kind in kinds for item in cluster.all(kind).values())
     return (
@@ -48,5 +57,5 @@ def objects_of_release(cluster: Snapshot, namespace: str, name: str) -> Iterator
 
 def is_in_release(item: Object, namespace: str, name: str) -> bool:
     """Return whether an object has the annotations of a release."""
-    home = item.metadata.annotations.get(RELEASE_NAMESPACE)
-    return release_of(item, item) == name and namespace in (home, item.namespace)
+    release_namespace = item.metadata.annotations.get(RELEASE_NAMESPACE)
+    return release_of(item, item) == name and namespace in (release_namespace, item.namespace)

@@ -1,5 +1,12 @@
 """Renders the chart of `helm install` or `helm upgrade` with the values that Helm would use.
 
+The rendering is done by the user's own `helm template`, which knows nothing of an installed
+release. So this module adds what a real upgrade has: the values that are reused from the previous
+revision, and the revision number.
+
+In all functions here, `base` is the revision that the command replaces, or None for an install.
+`server` is the Kubernetes version of the cluster.
+
 Upstream: Helm pkg/cli/values/options.go (v4.2.0).
 """
 
@@ -39,29 +46,37 @@ from kschedx.model.snapshot.snapshot import Source
 from kschedx.replay.apiserver.errors import RefusedError
 
 _REVISION: Final = lazy_compile(rb"(?<![\w)])(\$\w*)?(\.\w+)*\.Release\.Revision\b")
+"""Matches the revision number in a template, as in `.Release.Revision` or `$.Release.Revision`."""
 _LOOKUP: Final = lazy_compile(rb"\{\{[^}]*\blookup\s")
+"""Matches a call of the template function `lookup`, which reads objects from the cluster."""
 _MAY_HOLD_CRDS: Final = lazy_compile(r"(^|/)crds/|\.tgz$")
+"""Matches the path of a file in a `crds` folder, or of a packed subchart, which may have one."""
 _TOP_KEY: Final = lazy_compile(r'[=,{]\s*"?([\w-]+)')
+"""Finds the top-level keys in options such as "--set=image.tag=2,replicas=3", among other words."""
 _NEEDS_CLUSTER: Final = "the chart looks up objects, which only the live cluster shows"
 
 
 class ChartRenderer(Record, dict=True):
-    """Renders the chart of one command, once for all simulations."""
+    """Renders the chart of one command. The results are cached for all simulations."""
 
     call: KubectlCall
     stdin: str | None
+    """The command's here-document, which `--values -` reads; None if there is none."""
     workstation: Workstation
 
     @cached_property
     def _results(self) -> dict[object, RenderedRevision | Exception]:
+        """A cache of each rendered revision, or of the error that its rendering has raised."""
         return {}
 
     @cached_property
     def _own_values(self) -> dict[ReleaseName, dict[str, Any]]:
+        """A cache for `_parse_own_values`."""
         return {}
 
     @cached_property
     def _variants(self) -> dict[tuple[str, ...], ChartRenderer]:
+        """A cache for `with_arguments`."""
         return {(): self}
 
     def with_arguments(self, arguments: Sequence[str]) -> ChartRenderer:
@@ -73,33 +88,40 @@ class ChartRenderer(Record, dict=True):
     def revision(
         self, release: ReleaseName, number: int, base: ReleaseRevision | None, server: Release
     ) -> RenderedRevision:
-        """Return the new revision. Raises RefusedError, UndecidedError or NotRenderedError."""
-        old = self._reused(base)
-        if (key := (release, number, as_json(old))) not in self._results:
+        """Return the revision with this number, rendered.
+
+        Raises RefusedError, UndecidedError or NotRenderedError.
+        """
+        reused = self._reused_layers(base)
+        key = release, number, as_json(reused)
+        if key not in self._results:
             try:
                 with stopped_by_signals():
-                    self._results[key] = self._render(release, number, base, old, server)
+                    self._results[key] = self._render(release, number, base, reused, server)
             except (RefusedError, UndecidedError) as error:
                 self._results[key] = error
-        if isinstance(result := self._results[key], Exception):
+        result = self._results[key]
+        if isinstance(result, Exception):
             raise result
         return result
 
     @cached_property
-    def _given(self) -> Values:
+    def _stated_values(self) -> Values:
         """The values that the command itself states."""
         options = setting_options(self.call)
         texts = []
-        for key, _, path in (each.partition("=") for each in self._listed("set-file")):
+        for assignment in self._flag_values("set-file"):
+            key, _, path = assignment.partition("=")
             options.append(f"--set-file={key}={self.workstation.absolute(path)}")
             texts.append(self.workstation.file(path).content.decode(errors="replace").strip())
-        files = tuple(map(self._file, self._listed("values")))
+        files = tuple(map(self._read_values_file, self._flag_values("values")))
         return Values(files=files, options=tuple(options), texts=tuple(texts))
 
-    def _listed(self, flag: str) -> list[str]:
+    def _flag_values(self, flag: str) -> list[str]:
+        """Return the values of a flag that may be repeated, and may have a comma-separated list."""
         return [part for text in self.call.flags.get(flag, ()) for part in text.split(",") if part]
 
-    def _file(self, path: str) -> File:
+    def _read_values_file(self, path: str) -> File:
         if path != "-":
             return self.workstation.file(path)
         if self.stdin is None:
@@ -107,56 +129,75 @@ class ChartRenderer(Record, dict=True):
         return File(self.stdin.encode())
 
     @cached_property
-    def _given_keys(self) -> set[str]:
-        """The keys at the top of the command's own values, and some other words of its options."""
-        in_files = (first_mapping(file, file.origin or "values") for file in self._given.files)
-        return set(_TOP_KEY.findall(" ".join(self._given.options))).union(*in_files)
+    def _stated_keys(self) -> set[str]:
+        """The top-level keys of the command's own values. A few other words may be among them."""
+        in_files = (
+            first_mapping(file, file.origin or "values") for file in self._stated_values.files
+        )
+        return set(_TOP_KEY.findall(" ".join(self._stated_values.options))).union(*in_files)
 
     @property
-    def _reuses(self) -> bool:
+    def _reuses_values(self) -> bool:
+        """Whether the command reuses the release's values, which Helm also does if it gets none."""
         is_asked = self.call.is_set("reuse-values") or self.call.is_set("reset-then-reuse-values")
-        return is_asked or not (self._given.options or self._given_keys)
+        return is_asked or not (self._stated_values.options or self._stated_keys)
 
     def forgets_values(self, base: ReleaseRevision | None) -> bool:
-        """Return whether values of the installed release are dropped, although nobody said so."""
+        """Return whether the upgrade drops top-level keys of the release's values, unasked.
+
+        That happens if a command sets some values, but has no flag such as --reuse-values.
+        """
         if (
             not isinstance(base, InstalledRevision)
-            or self._reuses
+            or self._reuses_values
             or self.call.is_set("reset-values")
         ):
             return False
-        return not self._given_keys.issuperset(base.values(with_defaults=False))
+        return not self._stated_keys.issuperset(base.values(with_defaults=False))
 
-    def _reused(self, base: ReleaseRevision | None) -> list[dict[str, Any]]:
-        """Return the layers of values that the command takes from the revision before it."""
-        if base is None or self.call.is_set("reset-values") or not self._reuses:
+    def _reused_layers(self, base: ReleaseRevision | None) -> list[dict[str, Any]]:
+        """Return the layers of values that the command takes from `base`, the strongest first.
+
+        The first layer has the values that the user had given. With --reuse-values, a second has
+        the defaults of the old chart too. The list is empty if nothing is reused.
+        """
+        if base is None or self.call.is_set("reset-values") or not self._reuses_values:
             return []
-        layers = (False, True) if self.call.is_set("reuse-values") else (False,)
-        return [base.values(with_defaults=each) for each in layers]
+        if self.call.is_set("reuse-values"):
+            return [base.values(with_defaults=False), base.values(with_defaults=True)]
+        return [base.values(with_defaults=False)]
 
     def _render(
         self,
         release: ReleaseName,
         number: int,
         base: ReleaseRevision | None,
-        old: list[dict[str, Any]],
+        reused: list[dict[str, Any]],
         server: Release,
     ) -> RenderedRevision:
         build = self._build(release, number, server)
-        values = self._given
-        parsed = partial(self._parsed, release, server)
-        if old:
-            # Helm parses the new values alone, and then merges. The options stay on top, as JSON
-            # would turn their large numbers into floats, but they must not cancel a value twice.
-            new = parsed() if values.options or values.files else {}
-            values = Values(texts=tuple(values.secrets())) if None in leaves(new) else values
-            stored = as_json(reduce(coalesced, old, new))
-            values = replace(values, stored=stored, has_defaults=not old[1:])
+        values = self._stated_values
+        if reused:
+            # Helm parses the command's own values alone, and then merges the reused ones into them.
+            own_values = (
+                self._parse_own_values(release, server) if values.options or values.files else {}
+            )
+            # The command's options are passed to helm as well, because the merged JSON would turn
+            # their large numbers into floats. But a null, which the merge applies already, must not
+            # remove a value a second time. In that case, they are only kept for masking secrets.
+            if None in leaves(own_values):
+                values = Values(texts=tuple(values.secrets()))
+            merged = as_json(reduce(coalesced, reused, own_values))
+            has_old_defaults = len(reused) > 1
+            values = replace(values, stored=merged, has_defaults=not has_old_defaults)
         build = _with_values(build, values, base)
         given = partial(self.given_values, release, base, server)
-        return self._revision_of(build, release, base, given, looks_up=_looks_up(build.chart))
+        return self._run_helm_template(
+            build, release, base, given, looks_up=_calls_lookup(build.chart)
+        )
 
     def _build(self, release: ReleaseName, number: int, server: Release) -> HelmBuild:
+        """Return the description of a `helm template` run for the chart, still without values."""
         find_program("helm")
         chart = self.workstation.chart(self.call.arguments[1], pulling_options(self.call))
         return HelmBuild(
@@ -167,34 +208,37 @@ class ChartRenderer(Record, dict=True):
             namespace=release.namespace,
             server=server,
             checks_schema=not self.call.is_set("skip-schema-validation"),
-            cluster_options=self._lookup_options if _looks_up(chart) else (),
+            cluster_options=self._lookup_options if _calls_lookup(chart) else (),
         )
 
     def given_values(
         self, release: ReleaseName, base: ReleaseRevision | None, server: Release
     ) -> dict[str, Any]:
         """Return the values that the command states or reuses, even if the chart refuses them."""
-        return reduce(coalesced, self._reused(base)[:1], self._parsed(release, server))
+        reused = self._reused_layers(base)
+        own_values = self._parse_own_values(release, server)
+        return coalesced(own_values, reused[0]) if reused else own_values
 
-    def _parsed(self, release: ReleaseName, server: Release) -> dict[str, Any]:
+    def _parse_own_values(self, release: ReleaseName, server: Release) -> dict[str, Any]:
         """Return the command's own values, as Helm parses them."""
         if release not in self._own_values:
-            build = _with_values(self._build(release, 1, server), self._given, None)
-            alone = replace(build, cluster_options=())
+            build = _with_values(self._build(release, 1, server), self._stated_values, None)
+            offline = replace(build, cluster_options=())
             downloads = self.workstation.downloads
-            self._own_values[release] = printed_values(alone, downloads, with_chart=False)
+            self._own_values[release] = printed_values(offline, downloads, with_chart=False)
         return self._own_values[release]
 
     @property
     def _lookup_options(self) -> tuple[str, ...]:
-        """The options with which helm reads the objects that a chart looks up. It writes none."""
-        if (live := self.workstation.cluster_options) is None:
+        """The options that let a chart's `lookup` read the live cluster; empty without one."""
+        cluster_options = self.workstation.cluster_options
+        if cluster_options is None:
             return ()
         # Helm 4 would also test who owns the objects today, which the script may have changed.
-        adopting = () if self.workstation.has_helm_3 else ("--take-ownership",)
-        return "--dry-run=server", *adopting, *live
+        skip_ownership_test = () if self.workstation.has_helm_3 else ("--take-ownership",)
+        return "--dry-run=server", *skip_ownership_test, *cluster_options
 
-    def _revision_of(
+    def _run_helm_template(
         self,
         build: HelmBuild,
         release: ReleaseName,
@@ -203,21 +247,28 @@ class ChartRenderer(Record, dict=True):
         *,
         looks_up: bool,
     ) -> RenderedRevision:
-        is_blind = looks_up and not build.cluster_options and base is not None
+        """Run `helm template`, and return the result as a revision.
+
+        `given` returns the user's values, and `looks_up` says whether the chart calls `lookup`. If
+        helm fails, the real command is refused too, unless the reason may be a wrong `lookup`.
+        """
+        # Without a cluster, `lookup` finds nothing. In a real upgrade, it may find something.
+        lookup_is_blind = looks_up and not build.cluster_options and base is not None
         try:
             items = build.with_files().render(self.workstation.downloads)
         except RenderError as error:
-            if not isinstance(error.__cause__, ProgramError):
+            if not isinstance(error.__cause__, ProgramError):  # it is not helm that has failed
                 raise
-            if build.cluster_options and (found := UNKNOWN_KIND.search(str(error.__cause__))):
+            if build.cluster_options and (match := UNKNOWN_KIND.search(str(error.__cause__))):
                 if base is not None:
-                    raise UnknownKindError(found[1], found[2]) from None
-                offline = replace(build, cluster_options=())  # an install may bring the kind
-                return self._revision_of(offline, release, base, given, looks_up=looks_up)
-            if is_blind:
+                    raise UnknownKindError(match[1], match[2]) from None
+                # An install may define the kind itself, so render without asking the cluster.
+                offline = replace(build, cluster_options=())
+                return self._run_helm_template(offline, release, base, given, looks_up=looks_up)
+            if lookup_is_blind:
                 why = f"{_NEEDS_CLUSTER}, and without them {error}"
                 raise UndecidedError(why, DoubtCode.NOT_READ) from None
-            if looks_up and isinstance(base, RenderedRevision):
+            if looks_up and isinstance(base, RenderedRevision):  # `base` exists only in the script
                 raise UndecidedError(
                     f"the chart cannot look up what the script has written, and {error}"
                 ) from None
@@ -229,12 +280,12 @@ class ChartRenderer(Record, dict=True):
             Content(release, [item.value for item in items]),
             given,
             cache(partial(printed_values, build, self.workstation.downloads, with_chart=True)),
-            doubts=(_NEEDS_CLUSTER,) if is_blind else (),
+            doubts=(_NEEDS_CLUSTER,) if lookup_is_blind else (),
             has_crds=any(map(_MAY_HOLD_CRDS.search, build.chart.files)),
         )
 
 
-def _looks_up(chart: Chart) -> bool:
+def _calls_lookup(chart: Chart) -> bool:
     return any(_LOOKUP.search(file.content) for file in chart.files.values())
 
 
@@ -242,7 +293,7 @@ def _with_values(build: HelmBuild, values: Values, base: ReleaseRevision | None)
     return replace(
         build,
         values=values.files,
-        options=(*values.options, *_as_upgrade_of(base)),
+        options=(*values.options, *_upgrade_options(base)),
         has_defaults=values.has_defaults,
         reused_values=values.stored,
         secrets=frozenset(values.secrets()),
@@ -250,7 +301,10 @@ def _with_values(build: HelmBuild, values: Values, base: ReleaseRevision | None)
 
 
 def _with_revision(chart: Chart, number: int) -> Chart:
-    """Put the revision into the templates, as for `helm template` it is always 1."""
+    """Return the chart with `number` in place of `.Release.Revision`.
+
+    `helm template` would always use 1.
+    """
     numbered = {
         path: replace(file, content=_REVISION.sub(b"%d" % number, file.content))
         for path, file in chart.files.items()
@@ -259,14 +313,15 @@ def _with_revision(chart: Chart, number: int) -> Chart:
     return replace(chart, files={**chart.files, **numbered})
 
 
-def _as_upgrade_of(base: ReleaseRevision | None) -> Iterator[str]:
-    """Yield the options for an upgrade. The cluster serves the custom kinds of the release."""
+def _upgrade_options(base: ReleaseRevision | None) -> Iterator[str]:
+    """Yield the options that make `helm template` render an upgrade; none for an install."""
     if base is None:
         return
     yield "--is-upgrade"
+    # The cluster must serve the custom kinds that the installed revision has. A chart can test for
+    # them with `.Capabilities.APIVersions`.
     documents = base.content.documents if base.content else ()
-    for version, kind in sorted(
-        {(text_at(each, "apiVersion"), text_at(each, "kind")) for each in documents}
-    ):
+    kinds = {(text_at(document, "apiVersion"), text_at(document, "kind")) for document in documents}
+    for version, kind in sorted(kinds):
         if is_custom(version):
             yield f"--api-versions={version},{version}/{kind}"

@@ -1,4 +1,9 @@
-"""The revisions of a Helm release: those that are installed, and those that a script adds."""
+"""The revisions of a Helm release, which an upgrade builds on and a rollback returns to.
+
+How much is known of a revision depends on its source. An `InstalledRevision` is read from the live
+cluster with `helm status`. A `RenderedRevision` is made by a command of the simulated script. A
+plain `ReleaseRevision` stands for a release of which a snapshot shows only that it exists.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +33,8 @@ from kschedx.replay.apiserver.named import Named
 DEPLOYED: Final = "deployed"
 FAILED: Final = "failed"
 UNINSTALLED: Final = "uninstalled"
-_GOOD: Final = (DEPLOYED, "superseded")
+_SUCCESS_STATUSES: Final = (DEPLOYED, "superseded")
+"""Helm's statuses of a revision that has succeeded."""
 
 
 class ReleaseName(Record):
@@ -42,41 +48,49 @@ class ReleaseName(Record):
 
 
 class Content(Record, dict=True):
-    """The objects and the hooks of a revision."""
+    """The manifests of a revision: its ordinary objects and its hooks."""
 
     release: ReleaseName
     documents: Sequence[dict[str, Any]]
 
     @cached_property
     def objects(self) -> dict[ObjectName, Named]:
-        """The objects that are no hooks, with the marks that Helm adds."""
-        ordinary = (
-            self._marked(each)
-            for each in self.documents
-            if not HELM_HOOKS.events(metadata_of(each))
-        )
-        return {self.name_of(named): named for each in ordinary for named in named_in(each)}
+        """The objects that are not hooks, with the label and the annotations that Helm adds."""
+        objects: dict[ObjectName, Named] = {}
+        for document in self.documents:
+            if HELM_HOOKS.events(metadata_of(document)):
+                continue
+            for named in named_in(self._with_helm_metadata(document)):
+                objects[self.name_of(named)] = named
+        return objects
 
     @cached_property
     def all(self) -> dict[ObjectName, Any]:
-        """The manifests of the objects and of the hooks."""
-        return {self.name_of(named): each for each in self.documents for named in named_in(each)}
+        """The manifests of the objects and of the hooks, as the chart renders them."""
+        return {
+            self.name_of(named): document
+            for document in self.documents
+            for named in named_in(document)
+        }
 
     def name_of(self, named: Named) -> ObjectName:
+        """Return an object's full name. Its namespace defaults to that of the release."""
         return named.in_namespace(self.release.namespace).address
 
     def hooks(self, event: str) -> list[Named]:
-        """Return the hooks of an event, in the order in which Helm runs them."""
-        due = (each for each in self.documents if event in HELM_HOOKS.events(metadata_of(each)))
-        hooks = [named for each in due for named in named_in(each)]
+        """Return the hooks of an event such as "pre-upgrade", in the order that Helm runs them."""
+        hooks: list[Named] = []
+        for document in self.documents:
+            if event in HELM_HOOKS.events(metadata_of(document)):
+                hooks.extend(named_in(document))
         return sorted(
-            hooks, key=lambda each: (HELM_HOOKS.order(metadata_of(each.manifest)), each.name)
+            hooks, key=lambda hook: (HELM_HOOKS.order(metadata_of(hook.manifest)), hook.name)
         )
 
-    def _marked(self, document: dict[str, Any]) -> dict[str, Any]:
+    def _with_helm_metadata(self, document: dict[str, Any]) -> dict[str, Any]:
         metadata = mapping_or_empty(document.get("metadata"))
-        marks = {RELEASE_NAME: self.release.name, RELEASE_NAMESPACE: self.release.namespace}
-        annotations = mapping_or_empty(metadata.get("annotations")) | marks
+        ownership = {RELEASE_NAME: self.release.name, RELEASE_NAMESPACE: self.release.namespace}
+        annotations = mapping_or_empty(metadata.get("annotations")) | ownership
         labels = mapping_or_empty(metadata.get("labels")) | dict(HELM.labels)
         return {**document, "metadata": {**metadata, "labels": labels, "annotations": annotations}}
 
@@ -85,36 +99,43 @@ HELM_HOOKS: Final = HookRules(HELM)
 
 
 def stored_object(named: Named, name: ObjectName, snapshot: Snapshot) -> Object | None:
-    """Return an object of a revision as the cluster has it, if its kind is read."""
+    """Return a revision's object as the cluster has it; None if the snapshot lacks it."""
     if not isinstance(kind := named.kind, Kind):
         return None
     return snapshot.get(kind.type, kind.key(name.name, name.namespace))
 
 
 class ReleaseRevision(Record, dict=True):
-    """A revision of which a snapshot shows only that it exists. Methods raise UndecidedError."""
+    """The base class of revisions. By itself, a revision of which only the existence is known."""
 
     release: ReleaseName
 
     @property
     def content(self) -> Content | None:
+        """The revision's manifests; None if they are not known."""
         return None
 
     @property
     def is_server_side(self) -> bool | None:
-        """Whether Helm has applied it server-side; None if that is not known."""
+        """Whether Helm has applied the revision server-side; None if that is not known."""
         return None
 
     @property
     def live(self) -> dict[ObjectName, Named]:
-        """Its objects as they are now, with the managers of their fields. Helm 4 shows them."""
+        """The revision's objects as the live cluster has them, with their field managers.
+
+        Only Helm 4 shows them. Otherwise the result is empty.
+        """
         return {}
 
     def hooks(self, event: str) -> list[Named]:
         return self.content.hooks(event) if self.content else []
 
     def values(self, *, with_defaults: bool) -> dict[str, Any]:
-        """Return the values that the user has given, or those and the defaults of its chart."""
+        """Return the values that the user has given, optionally on top of the chart's defaults.
+
+        Raises UndecidedError if they are not known.
+        """
         raise UndecidedError(
             f"Helm reuses the values of {self.release}, which only the live cluster shows",
             DoubtCode.NOT_READ,
@@ -129,8 +150,8 @@ class InstalledRevision(ReleaseRevision, dict=True):
 
     @cached_property
     def content(self) -> Content:
-        parts = self._status, *mappings_in_list(self._status.get("hooks"))
-        text = "\n---\n".join(part.get("manifest", "") for part in parts).encode()
+        release_and_hooks = self._status, *mappings_in_list(self._status.get("hooks"))
+        text = "\n---\n".join(entry.get("manifest", "") for entry in release_and_hooks).encode()
         return Content(self.release, [item.value for item in items_in(text, str(self.release))])
 
     @property
@@ -140,22 +161,24 @@ class InstalledRevision(ReleaseRevision, dict=True):
     @cached_property
     def live(self) -> dict[ObjectName, Named]:
         by_kind = mapping_or_empty(value_at(self._status, "info.resources"))
-        own = (items for kind, items in by_kind.items() if not kind.endswith("(related)"))
-        return Content(
-            self.release, [each for items in own for each in mappings_in_list(items)]
-        ).objects
+        documents: list[dict[str, Any]] = []
+        for kind, items in by_kind.items():
+            # Helm also lists the pods of the release's workloads, as "v1/Pod(related)".
+            if not kind.endswith("(related)"):
+                documents.extend(mappings_in_list(items))
+        return Content(self.release, documents).objects
 
     def values(self, *, with_defaults: bool) -> dict[str, Any]:
-        stored = (
-            self._ask("get", "values", "--all") if with_defaults else self._status.get("config")
-        )
-        return mapping_or_empty(stored)
+        if with_defaults:
+            return mapping_or_empty(self._ask_helm("get", "values", "--all"))
+        return mapping_or_empty(self._status.get("config"))
 
     @cached_property
     def _status(self) -> dict[str, Any]:
-        return mapping_or_empty(self._ask("status"))
+        """The output of `helm status` for this revision."""
+        return mapping_or_empty(self._ask_helm("status"))
 
-    def _ask(self, *command: str) -> Any:
+    def _ask_helm(self, *command: str) -> Any:
         return self.workstation.stored(
             self.release.namespace, self.release.name, self.number, *command
         )
@@ -166,11 +189,13 @@ class RenderedRevision(ReleaseRevision, dict=True):
 
     rendered: Content
     given: Callable[[], dict[str, Any]]
+    """A function that returns the user's values. It starts helm, and few scripts need it."""
     computed: Callable[[], dict[str, Any]]
-    """The functions that return its values. Few scripts need them, and each starts helm."""
+    """A function that returns the user's values on top of the chart's defaults. It starts helm."""
     doubts: tuple[str, ...] = ()
+    """Clauses on why the real command may render something else."""
     has_crds: bool = False
-    """Whether the chart has a folder crds, which Helm installs before it looks at any kind."""
+    """Whether the chart may have a `crds` folder, which Helm installs before all else."""
     server_side: bool | None = None
 
     @property
@@ -186,39 +211,48 @@ class RenderedRevision(ReleaseRevision, dict=True):
 
 
 class History(Record):
-    """The revisions of a release with their statuses, as one simulation changes them."""
+    """The revisions of a release. The commands of one simulation change them."""
 
     revisions: dict[int, tuple[ReleaseRevision, str]]
+    """Each revision with its status, such as "deployed", by its number."""
     is_whole: bool = True
     """False for a snapshot, which shows neither the numbers nor the earlier revisions."""
 
     @property
     def last(self) -> int:
+        """The number of the newest revision; 0 if there is none."""
         return max(self.revisions, default=0)
 
     @property
     def status(self) -> str:
-        return self.revisions[self.last][1] if self.revisions else UNINSTALLED
+        """The status of the newest revision; "uninstalled" if there is none."""
+        if not self.revisions:
+            return UNINSTALLED
+        _, status = self.revisions[self.last]
+        return status
 
     @property
     def newest(self) -> ReleaseRevision:
-        return self.revisions[self.last][0]
+        revision, _ = self.revisions[self.last]
+        return revision
 
     @property
     def deployed(self) -> ReleaseRevision | None:
-        """The last revision that has succeeded."""
-        good = (
-            revision
-            for _, (revision, status) in sorted(self.revisions.items(), reverse=True)
-            if status in _GOOD
-        )
-        return next(good, None)
+        """The last revision that has succeeded; None if none has."""
+        for number in sorted(self.revisions, reverse=True):
+            revision, status = self.revisions[number]
+            if status in _SUCCESS_STATUSES:
+                return revision
+        return None
 
     @property
     def good_numbers(self) -> tuple[int, ...]:
-        """The revisions that have succeeded; none if the numbers are not known."""
-        statuses = self.revisions.items() if self.is_whole else ()
-        return tuple(number for number, (_, status) in statuses if status in _GOOD)
+        """The numbers of the revisions that have succeeded; empty if the numbers are not known."""
+        if not self.is_whole:
+            return ()
+        return tuple(
+            number for number, (_, status) in self.revisions.items() if status in _SUCCESS_STATUSES
+        )
 
     def add(self, revision: ReleaseRevision, status: str) -> None:
         self.revisions[self.last + 1] = revision, status

@@ -1,4 +1,8 @@
-"""Writes values as the arguments of a helm command.
+"""Writes a chart value as arguments of a helm command, such as `--set nodeSelector.pool=general`.
+
+A fix for a Helm command tells the user which arguments to add. One value can be set in several
+ways, with --set, --set-string or --set-json, and none may show a secret. A key is an `Address`: a
+tuple of map keys and list indexes, such as ("tolerations", 0, "key").
 
 Upstream: Helm pkg/strvals/parser.go (v4.2.0).
 """
@@ -12,65 +16,103 @@ from kschedx.model.repository.plain_values import ABSENT, format_scalar, value_i
 from kschedx.model.snapshot.files.field_path import Address
 
 Arguments = tuple[str, ...]
+"""Flags and their values in turn, such as ("--set", "a=1", "--set", "b=2")."""
 MayPrint = Callable[[Address, Any], bool]
-"""A function that tells whether a value of a key is certainly no secret."""
+"""A function that takes a key and its value, and returns True if the value is surely no secret."""
 _MAX_SINGLE_VALUES: Final = 4
-_HAS_OTHER_TYPE: Final = r"(?i)true|false|null|-?\d+"
+"""With more values than this, one --set-json is preferred to a --set for each."""
+_NON_STRING_LITERAL: Final = r"(?i)true|false|null|-?\d+"
+"""Matches the strings that --set would turn into a boolean, a null or a number."""
 
 
 def key_text(key: Address) -> str:
     """Return a key as --set takes it, such as "tolerations[0].key"."""
-    steps = (
-        f"[{step}]" if isinstance(step, int) else "." + re.sub(r"[\\.,=\[]", r"\\\g<0>", step)
-        for step in key
-    )
-    return "".join(steps).removeprefix(".")
+    text = ""
+    for step in key:
+        if isinstance(step, int):
+            text += f"[{step}]"
+        else:
+            # Escape the characters that have a meaning to Helm's parser.
+            text += "." + re.sub(r"[\\.,=\[]", r"\\\g<0>", step)
+    return text.removeprefix(".")
 
 
 def ways_to_set(key: Address, value: Any, values: Any, may_print: MayPrint) -> Iterator[Arguments]:
-    """Yield arguments that give a key a value and show no secret, the simplest first.
+    """Yield up to three alternative arguments that set `key` to `value`, the simplest first.
 
-    Which of them works depends on how the command gives its other values, as Helm ranks by kind.
+    `values` are the chart's current values. No way shows a secret. Which way works depends on how
+    the command gives its other values, because Helm ranks flags by their kind, and not by position.
     """
-    single = list(_single_values(key, value, value_in(values, key)))
-    one_by_one = [
-        tuple(word for each in single for word in _setting(*each, flag))
-        for flag in ("--set", "--set-string")
-        if may_print(key, value)
-    ]
-    outer = next((key[:n] for n, step in enumerate(key) if isinstance(step, int)), key)
-    whole = _or_null(value_in(with_part(values, key, value), outer))
-    at_once: list[Arguments] = [("--set-json", f"{key_text(outer)}={compact_json(whole)}")]
-    at_once = at_once if may_print(outer, whole) else []
-    has_list = any(isinstance(step, int) for address, _ in single for step in address)
-    is_simple = len(single) <= _MAX_SINGLE_VALUES and not has_list
-    yield from dict.fromkeys(one_by_one + at_once if is_simple else at_once + one_by_one)
+    single_values = list(_single_values(key, value, value_in(values, key)))
+    one_by_one: list[Arguments] = []
+    if may_print(key, value):
+        for flag in ("--set", "--set-string"):
+            arguments: Arguments = ()
+            for address, single_value in single_values:
+                arguments += _set_scalar(address, single_value, flag)
+            one_by_one.append(arguments)
+
+    # Helm does not merge lists. So for a key within a list, --set-json sets that whole list.
+    json_key = _key_of_outermost_list(key)
+    json_value = _none_if_absent(value_in(with_part(values, key, value), json_key))
+    as_json: Arguments = "--set-json", f"{key_text(json_key)}={compact_json(json_value)}"
+    at_once = [as_json] if may_print(json_key, json_value) else []
+
+    has_list = any(isinstance(step, int) for address, _ in single_values for step in address)
+    is_simple = len(single_values) <= _MAX_SINGLE_VALUES and not has_list
+    ways = one_by_one + at_once if is_simple else at_once + one_by_one
+    yield from dict.fromkeys(ways)
+
+
+def _key_of_outermost_list(key: Address) -> Address:
+    """Return `key` up to its first list index, or all of it if it has none."""
+    for position, step in enumerate(key):
+        if isinstance(step, int):
+            return key[:position]
+    return key
 
 
 def without_repeats(arguments: Arguments) -> Arguments:
-    """Return each flag with its value once. The last stays, as it overrides those before it."""
+    """Return the arguments with each pair of a flag and its value only once.
+
+    Of equal pairs, the last stays, because it overrides the arguments before it.
+    """
     pairs = list(zip(arguments[::2], arguments[1::2], strict=True))
-    return tuple(word for n, pair in enumerate(pairs, 1) if pair not in pairs[n:] for word in pair)
+    kept: list[str] = []
+    for position, pair in enumerate(pairs):
+        if pair not in pairs[position + 1 :]:
+            kept.extend(pair)
+    return tuple(kept)
 
 
-def _or_null(value: Any) -> Any:
+def _none_if_absent(value: Any) -> Any:
     return None if value is ABSENT else value
 
 
 def _single_values(key: Address, new: Any, old: Any) -> Iterator[tuple[Address, Any]]:
-    """Yield the values below a key. Those that only `old` has are set to null."""
+    """Yield the key and value of each scalar to set, so that `old` at `key` becomes `new`.
+
+    A key that only `old` has gets the value None, because Helm removes a key that is set to null.
+    """
     if isinstance(new, dict) and (new or isinstance(old, dict)):
-        for name in {**new, **(old if isinstance(old, dict) else {})}:
+        old_map = old if isinstance(old, dict) else {}
+        for name in {**new, **old_map}:
             yield from _single_values((*key, name), new.get(name), value_in(old, (name,)))
     elif isinstance(new, list) and new:
         for index, item in enumerate(new):
             yield from _single_values((*key, index), item, None)
+    elif new in ({}, []):
+        yield key, None
     else:
-        yield key, None if new in ({}, []) else _or_null(new)
+        yield key, _none_if_absent(new)
 
 
-def _setting(key: Address, value: Any, flag: str) -> Arguments:
+def _set_scalar(key: Address, value: Any, flag: str) -> Arguments:
+    """Return the two arguments that set one scalar. `flag` is the preferred flag for a string."""
     if not isinstance(value, str):
         return "--set", f"{key_text(key)}={format_scalar(value)}"
-    flag = "--set-string" if re.fullmatch(_HAS_OTHER_TYPE, value) else flag
-    return flag, key_text(key) + "=" + re.sub(r"[\\,{]", r"\\\g<0>", value)
+    if re.fullmatch(_NON_STRING_LITERAL, value):
+        flag = "--set-string"
+    # To Helm's parser, a comma would end the value, and a brace would begin a list.
+    escaped = re.sub(r"[\\,{]", r"\\\g<0>", value)
+    return flag, f"{key_text(key)}={escaped}"

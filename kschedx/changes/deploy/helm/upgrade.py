@@ -1,4 +1,12 @@
-"""Upgrade: the chart and the values of one Helm command, and the values that change its objects."""
+"""Finds the Helm values that make a chart render the manifests which a fix needs.
+
+A fix such as "lower the CPU request of Deployment web" is of little use to someone who deploys with
+Helm, unless it says which value to set. `Upgrade.arguments_for` guesses likely keys, and renders
+the chart with each until the field has the wanted value. The result is, for example, `--set
+resources.requests.cpu=500m`.
+
+An `Address` is the path of a field or a value, as a tuple of map keys and list indexes.
+"""
 
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
@@ -31,103 +39,145 @@ from kschedx.model.repository.problems import NotRenderedError
 from kschedx.model.snapshot.files.field_path import Address
 
 _MAX_RENDERINGS: Final = 10
-"""How often the chart is rendered to find the value of one field."""
-_FAILURES: Final = (KschedxError, UndecidedError, NotRenderedError)
+"""The most guesses that are rendered to find the value for one field."""
+_RENDERING_ERRORS: Final = (KschedxError, UndecidedError, NotRenderedError)
+"""The errors for a chart that cannot be rendered, or for values that cannot be read."""
 
 
 class Upgrade(Record, dict=True):
     """An install or an upgrade, which can be rendered again with further arguments."""
 
     line: int
+    """The line of the command in the script."""
     release: ReleaseName
     renderer: ChartRenderer
     number: int
+    """The number of the new revision."""
     base: ReleaseRevision | None
+    """The revision that the command replaces; None for an install."""
     server: Release
+    """The Kubernetes version of the cluster."""
     good_revisions: tuple[int, ...] = ()
-    """The numbers of those that have not failed, if the history was read."""
+    """The numbers of the earlier revisions that have succeeded; empty if they are not known."""
 
     def manifests(self, arguments: Arguments = ()) -> Mapping[ObjectName, Any]:
-        """Return the rendered objects and hooks; none if the chart cannot be rendered so."""
-        with suppress(*_FAILURES):
+        """Return the objects and hooks as rendered with these further arguments; empty on error."""
+        with suppress(*_RENDERING_ERRORS):
             renderer = self.renderer.with_arguments(arguments)
             return renderer.revision(self.release, self.number, self.base, self.server).content.all
         return {}
 
     @cached_property
     def given(self) -> dict[str, Any]:
-        """The values that the command states or reuses."""
-        with suppress(*_FAILURES):
+        """The values that the command states or reuses; empty if they cannot be read."""
+        with suppress(*_RENDERING_ERRORS):
             return self.renderer.given_values(self.release, self.base, self.server)
         return {}
 
     @cached_property
     def values(self) -> dict[str, Any]:
-        """Those values on top of the chart's defaults."""
-        with suppress(*_FAILURES):
+        """The command's values on top of the chart's defaults, or only `given` on an error."""
+        with suppress(*_RENDERING_ERRORS):
             new = self.renderer.revision(self.release, self.number, self.base, self.server)
             return new.values(with_defaults=True)
         return self.given
 
     @cached_property
     def earlier_values(self) -> list[NewValue]:
-        """Each value that the command changes, as the installed release has it."""
-        with suppress(*_FAILURES):
-            if self.base is not None:
-                given, old = (self.base.values(with_defaults=each) for each in (False, True))
-                keys = [key for key, _ in differences(self.given, given)]
-                return [each for key in keys for each in _changes_below(key, self.values, old)]
+        """Each key that the command changes, with the value that the installed release has."""
+        if self.base is None:
+            return []
+        with suppress(*_RENDERING_ERRORS):
+            old_given = self.base.values(with_defaults=False)
+            old_values = self.base.values(with_defaults=True)
+            changed_keys = [key for key, _ in differences(self.given, old_given)]
+            settings: list[NewValue] = []
+            for key in changed_keys:
+                settings.extend(_settings_to_revert(key, self.values, old_values))
+            return settings
         return []
 
     def arguments_for(
         self, goals: Mapping[ObjectName, Any], may_print: MayPrint
     ) -> Arguments | None:
-        """Return arguments with which objects are rendered as wanted; None if none were found."""
-        found: Arguments = ()
+        """Return further arguments with which the chart renders the manifests in `goals`.
+
+        Return None if no arguments are found for some field. `may_print` tells which values are
+        no secrets, and so may appear in the arguments.
+        """
+        arguments: Arguments = ()
         for name, goal in goals.items():
             for address, _ in differences(self.manifests().get(name), goal):
-                settings = self._settings(name, address, goal)
-                ways = [list(ways_to_set(*each, self.values, may_print)) for each in settings]
-                tries = (way[n] for n in range(3) for way in ways if way[n:])
-                for more in ((), *islice(tries, _MAX_RENDERINGS)):
-                    if self._has(name, address, goal, (*found, *more)):
-                        found += more
+                for guess in self._guesses(name, address, goal, may_print):
+                    if self._renders_field_as_wanted(name, address, goal, (*arguments, *guess)):
+                        arguments += guess
                         break
                 else:
                     return None
-        return without_repeats(found)
+        return without_repeats(arguments)
 
-    def _has(self, name: ObjectName, address: Address, goal: Any, arguments: Arguments) -> bool:
+    def _guesses(
+        self, name: ObjectName, address: Address, goal: Any, may_print: MayPrint
+    ) -> list[Arguments]:
+        """Return the arguments to try for one field of the manifest `goal`, the best first."""
+        ways_per_key = [
+            list(ways_to_set(key, value, self.values, may_print))
+            for key, value in self._likely_settings(name, address, goal)
+        ]
+        # There are up to three ways to set a key. Try the simplest way for every key first.
+        guesses = (ways[rank] for rank in range(3) for ways in ways_per_key if rank < len(ways))
+        # No argument may be needed, if those for an earlier field have set this field too.
+        return [(), *islice(guesses, _MAX_RENDERINGS)]
+
+    def _renders_field_as_wanted(
+        self, name: ObjectName, address: Address, goal: Any, arguments: Arguments
+    ) -> bool:
         manifest = self.manifests(arguments).get(name)
-        is_other = any(differences(value_in(manifest, address), value_in(goal, address)))
-        return manifest is not None and not is_other
+        differs = any(differences(value_in(manifest, address), value_in(goal, address)))
+        return manifest is not None and not differs
 
-    def _settings(self, name: ObjectName, address: Address, goal: Any) -> Iterator[NewValue]:
+    def _likely_settings(self, name: ObjectName, address: Address, goal: Any) -> Iterator[NewValue]:
         """Yield keys with values that may give a field its wanted value, the most likely first."""
         manifest = self.manifests()[name]
-        now = value_in(manifest, address)
+        current = value_in(manifest, address)
         wanted = value_in(goal, address)
-        if list(scalar_addresses(now)) == [()]:
-            for values in (self.given, self.values) if wanted is not ABSENT else (self.given,):
-                same = [
-                    k
-                    for k in scalar_addresses(values)
-                    if format_scalar(value_in(values, k)) == format_scalar(now)
-                ]
-                same = [k for k in same if values is self.given or k[-1] == address[-1]]
-                yield from (
-                    (key, wanted) for key in sorted(same, key=lambda k: k[-1] != address[-1])
-                )
-        # A value replaces the defaults and presets of its key, so the whole field is written.
+        is_scalar = list(scalar_addresses(current)) == [()]
+        if is_scalar:
+            sources = [self.given]
+            if wanted is not ABSENT:
+                sources.append(self.values)
+            for values in sources:
+                for key in self._keys_with_value(values, current, address):
+                    yield key, wanted
+        # Charts usually let their values set some fields as a whole, such as `resources`. Such a
+        # value replaces the chart's defaults and presets, so the whole field is written.
         if field := offered_field(address):
-            keys = likely_keys(self.values, manifest, field, f"{name.name} {name.kind}")
-            yield from ((key, value_in(goal, field)) for key in keys)
+            for key in likely_keys(self.values, manifest, field, f"{name.name} {name.kind}"):
+                yield key, value_in(goal, field)
+
+    def _keys_with_value(self, values: Any, scalar: Any, address: Address) -> list[Address]:
+        """Return the keys in `values` that equal `scalar`, and so may set the field at `address`.
+
+        Keys that are named like the field come first.
+        """
+        keys = [
+            key
+            for key in scalar_addresses(values)
+            if format_scalar(value_in(values, key)) == format_scalar(scalar)
+        ]
+        # Among a chart's many defaults, an equal value may be chance, so the name must match too.
+        if values is not self.given:
+            keys = [key for key in keys if key[-1] == address[-1]]
+        return sorted(keys, key=lambda key: key[-1] != address[-1])
 
 
-def _changes_below(key: Address, new: Any, old: Any) -> Sequence[NewValue]:
-    """Return the earlier single values below a key. One that was not set has the default."""
-    now = value_in(new, key)
-    before = value_in(old, key)
-    if isinstance(now, dict) and isinstance(before, dict):
-        return list(differences(now, before, key))
-    return [(key, before)]
+def _settings_to_revert(key: Address, new_values: Any, old_values: Any) -> Sequence[NewValue]:
+    """Return the settings at or below `key` that would turn `new_values` back into `old_values`.
+
+    Both include the chart's defaults, so a key that the user had not set gets its old default.
+    """
+    new = value_in(new_values, key)
+    old = value_in(old_values, key)
+    if isinstance(new, dict) and isinstance(old, dict):
+        return list(differences(new, old, key))
+    return [(key, old)]

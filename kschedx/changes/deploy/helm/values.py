@@ -1,4 +1,8 @@
-"""The values of a revision: what a command gives, on top of what it reuses.
+"""The chart values of a Helm command, and how Helm merges them with those that an upgrade reuses.
+
+Values come from files, from options such as --set, and from the previous revision. kschedx does not
+parse the options itself. To learn the values as Helm sees them, it lets `helm template` render an
+extra template that prints them. Any value may be a secret, and so must be masked in Helm's errors.
 
 Upstream: Helm pkg/action/upgrade.go reuseValues, pkg/chart/common/util/coalesce.go (v4.2.0).
 """
@@ -14,35 +18,39 @@ from kschedx.model.repository.downloads import Downloads
 from kschedx.model.repository.helm import HelmBuild
 from kschedx.model.repository.tree import File
 
-_PRINTED: Final = "PrintedValues"
-_PRINTER: Final = {
+_PRINTED_KIND: Final = "PrintedValues"
+_PRINTING_TEMPLATE: Final = {
     "templates/kschedx-values.yaml": File(
         b"{apiVersion: v1, kind: %s, metadata: {name: values}, values: {{ toJson .Values }} }"
-        % _PRINTED.encode()
+        % _PRINTED_KIND.encode()
     )
 }
+"""A chart file that renders one object of a made-up kind, which has all values."""
 _EMPTY_CHART: Final = {"Chart.yaml": File(b"{apiVersion: v2, name: values, version: 1.0.0}")}
 
 
 class Values(Record):
-    """The values of a revision, from the lowest rank to the highest."""
+    """The sources of a revision's values. Files override `stored`, and options override both."""
 
     stored: bytes = b""
+    """The reused values, merged with the command's own, as JSON; empty if none are reused."""
     has_defaults: bool = True
-    """False if `stored` includes the defaults of an earlier chart, which replace today's."""
+    """Whether the chart's defaults apply. They do not if `stored` has those of the old chart."""
     files: tuple[File, ...] = ()
     options: tuple[str, ...] = ()
+    """Options such as "--set=a=1,b=2"."""
     texts: tuple[str, ...] = ()
-    """The contents of the files that the options name."""
+    """Further texts that may be secret, such as the contents of the files of --set-file."""
 
     def secrets(self) -> Iterator[str]:
         """Yield the values that an error of Helm must not quote."""
         yield from self.texts
         for option in self.options:
-            stated = option.partition("=")[2]
-            yield stated.partition("=")[2]
-            yield from (part.split("=", 1)[-1] for part in stated.split(","))
-            yield from re.findall(r'"([^"]*)"', stated)
+            # The option is not really parsed, so yield each piece that may be a value.
+            assignments = option.partition("=")[2]  # such as "a=1,b=2"
+            yield assignments.partition("=")[2]  # one value, which may contain commas
+            yield from (part.split("=", 1)[-1] for part in assignments.split(","))
+            yield from re.findall(r'"([^"]*)"', assignments)  # the strings of --set-json
         layers = (first_mapping(file, file.origin or "values") for file in self.files)
         for leaf in leaves([json.loads(self.stored or b"null"), *layers]):
             if not isinstance(leaf, bool | None):
@@ -50,16 +58,22 @@ class Values(Record):
 
 
 def leaves(value: Any) -> Iterator[Any]:
-    """Yield the single values in nested maps and lists."""
-    if isinstance(value, dict | list):
-        for part in value.values() if isinstance(value, dict) else value:
-            yield from leaves(part)
+    """Yield the scalars in nested maps and lists."""
+    if isinstance(value, dict):
+        for child in value.values():
+            yield from leaves(child)
+    elif isinstance(value, list):
+        for child in value:
+            yield from leaves(child)
     else:
         yield value
 
 
 def coalesced(new: dict[str, Any], old: dict[str, Any]) -> dict[str, Any]:
-    """Return new values with the old ones that they lack. A null cancels one and goes with it."""
+    """Return `new` merged over `old`, as Helm merges values.
+
+    If `new` has null for a key of `old`, the result does not have that key at all.
+    """
     merged = old | new
     for key in old.keys() & new.keys():
         if new[key] is None:
@@ -70,11 +84,15 @@ def coalesced(new: dict[str, Any], old: dict[str, Any]) -> dict[str, Any]:
 
 
 def printed_values(build: HelmBuild, downloads: Downloads, *, with_chart: bool) -> dict[str, Any]:
-    """Return the values of a build as Helm parses them, with or without its chart's defaults."""
-    files = {**(build.chart.files if with_chart else _EMPTY_CHART), **_PRINTER}
-    chart = replace(build.chart, files=files, missing=build.chart.missing if with_chart else ())
+    """Run helm, and return the values of `build` as Helm parses them.
+
+    With `with_chart`, they include the chart's defaults. Otherwise an empty chart is rendered.
+    """
+    if with_chart:
+        chart = replace(build.chart, files={**build.chart.files, **_PRINTING_TEMPLATE})
+    else:
+        chart = replace(build.chart, files={**_EMPTY_CHART, **_PRINTING_TEMPLATE}, missing=())
     build = replace(build, chart=chart, checks_schema=False)
-    items = (item.value for item in build.with_files().render(downloads))
-    return mapping_or_empty(
-        next(item for item in items if item.get("kind") == _PRINTED).get("values")
-    )
+    documents = (item.value for item in build.with_files().render(downloads))
+    printed = next(document for document in documents if document.get("kind") == _PRINTED_KIND)
+    return mapping_or_empty(printed.get("values"))

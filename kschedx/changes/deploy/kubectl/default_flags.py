@@ -22,9 +22,9 @@ from kschedx.changes.deploy.shell.programs import kubectl_arguments, program_of
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 
 ReadDefaults = Callable[[], Mapping[str, Mapping[str, str]]]
-"""A function that returns the value of each flag, by commands such as "apply" or "set env"."""
+"""A function that returns kuberc's defaults: by command, such as "apply", each flag's value."""
 
-_WITHOUT_EFFECT: Final = (
+_FLAGS_WITHOUT_EFFECT: Final = (
     "allow-missing-template-keys",
     "cache-dir",
     "interactive",  # the user is assumed to confirm
@@ -41,6 +41,7 @@ class DefaultFlags(Record):
     arguments: tuple[str, ...] = ()
     """The flags that kschedx reads, as they would be written on the command line."""
     notes: tuple[str, ...] = ()
+    """The note that tells the user about those flags, if there are any."""
     doubts: tuple[Doubt, ...] = ()
     """The doubt about the flags that kschedx cannot read, if there are any."""
 
@@ -54,26 +55,30 @@ def default_flags(words: Sequence[str], read_defaults: ReadDefaults) -> DefaultF
     call = parse_call(arguments)
     values: dict[str, str] = {}
     for command, flags in read_defaults().items():
-        if _is_for(command, call.verb):
+        if _is_spelling_of(command, call.verb):
             values.update(flags)
-    names = [name for name in values if name not in call.flags and name not in _WITHOUT_EFFECT]
+    # A flag on the command line overrides its default.
+    names = [
+        name for name in values if name not in call.flags and name not in _FLAGS_WITHOUT_EFFECT
+    ]
     readable = flag_names(call.verb)
     added = tuple(f"--{name}={values[name]}" for name in names if name in readable)
     if call.verb in READING_VERBS:
         return DefaultFlags(added)
+
     # The values are left out of the messages, because they may be secrets.
-    noted = [f"--{name}" for name in names if name in readable and name != "output"]
-    unread = [shown(f"--{name}") for name in names if name not in readable]
-    note = f"{call.name} takes {join_names(noted)} from your kuberc"
-    doubt = f"{call.name} takes {join_names(unread)} from your kuberc, which is not simulated"
+    flags_to_note = [f"--{name}" for name in names if name in readable and name != "output"]
+    unreadable = [shown(f"--{name}") for name in names if name not in readable]
+    note = f"{call.name} takes {join_names(flags_to_note)} from your kuberc"
+    doubt = f"{call.name} takes {join_names(unreadable)} from your kuberc, which is not simulated"
     return DefaultFlags(
-        added,
-        (note,) if noted else (),
-        (Doubt(doubt, code=DoubtCode.NOT_SIMULATED),) if unread else (),
+        arguments=added,
+        notes=(note,) if flags_to_note else (),
+        doubts=(Doubt(doubt, code=DoubtCode.NOT_SIMULATED),) if unreadable else (),
     )
 
 
-def _is_for(command: str, verb: str) -> bool:
+def _is_spelling_of(command: str, verb: str) -> bool:
     """Return whether a command in kuberc, such as "create ns", is a spelling of this verb."""
     try:
         return verb_of(command.split()) == verb

@@ -1,4 +1,9 @@
-"""The commands that make a new object from a stored one: `autoscale`, `expose` and `--from`.
+"""The kubectl commands that build a new object from an existing one.
+
+`kubectl expose deploy/web` builds a Service, `kubectl autoscale` a HorizontalPodAutoscaler, and
+`kubectl create job --from` a Job. The existing object is only known when a simulation gets to the
+command. So each function here parses the flags, and returns a `Derive` function that builds the
+manifest later.
 
 Upstream: kubectl pkg/cmd/{autoscale,create,expose} (v0.35.4).
 """
@@ -24,36 +29,40 @@ from kschedx.replay.apiserver.errors import RefusedError
 from kschedx.replay.apiserver.named import Named, kind_in
 
 Derive = Callable[[Object, ScriptServer], Value]
-"""A function that returns the new manifest. It raises RefusedError or UndecidedError."""
-_SELECTORS: Final = {
+"""A function that returns the new manifest for an existing object.
+
+It raises RefusedError if kubectl would fail, and UndecidedError if the input lacks what it needs.
+"""
+_SELECTOR_PATH_BY_KIND: Final = {
     "Deployment": "spec.selector.matchLabels",
     "Pod": "metadata.labels",
     "ReplicaSet": "spec.selector.matchLabels",
     "ReplicationController": "spec.selector",
     "Service": "spec.selector",
 }
-"""The kinds that can be exposed, each with the labels of its pods."""
-_FIELDS: Final = {"cluster-ip": "clusterIP", "session-affinity": "sessionAffinity"}
+"""The kinds that can be exposed, each with the path of the labels that select its pods."""
+_SERVICE_FIELD_BY_FLAG: Final = {"cluster-ip": "clusterIP", "session-affinity": "sessionAffinity"}
+"""The flags of `kubectl expose` that are copied into a field of the Service's spec."""
 
 
 class CreateFrom(WriteManifests, kw_only=True):
-    """Creates one object for each that is selected."""
+    """A command that creates one new object for each existing object that it selects."""
 
     derive: Derive
     mode: str = "create"
 
-    def _send_any(self, named: Named, server: ScriptServer, request: Request) -> None:
+    def _send_object(self, named: Named, server: ScriptServer, request: Request) -> None:
         if not (isinstance(named.kind, Kind) and named.type):
             raise UndecidedError(f"no {named.kind.name} was read", DoubtCode.NOT_READ)
         for item in self._find(named, named.kind, server):
             manifest = self.derive(item, server)
             kind = kind_in(manifest["apiVersion"], manifest["kind"])
             name = manifest["metadata"]["name"]
-            super()._send_any(Named(kind, name, item.namespace, manifest), server, request)
+            super()._send_object(Named(kind, name, item.namespace, manifest), server, request)
 
 
 def job_from_cron_job(call: KubectlCall) -> Derive:
-    """Read `kubectl create job NAME --from`."""
+    """Return the function that builds the Job of `kubectl create job NAME --from=cronjob/...`."""
 
     def derive(item: Object, server: ScriptServer) -> Value:
         template = server.document(item)["spec"].get("jobTemplate", {})
@@ -66,10 +75,13 @@ def job_from_cron_job(call: KubectlCall) -> Derive:
 
 
 def autoscaler(call: KubectlCall) -> Derive:
-    """Read `kubectl autoscale`. Its metrics do not matter, as the load is not simulated."""
-    lowest = call.number("min", -1)
-    highest = call.number("max", -1)
-    if highest < max(lowest, 1):
+    """Return the function that builds the HorizontalPodAutoscaler of `kubectl autoscale`.
+
+    Its metrics are left out, because the load is not simulated.
+    """
+    min_replicas = call.number("min", -1)
+    max_replicas = call.number("max", -1)
+    if max_replicas < max(min_replicas, 1):
         raise UnreadableError("kubectl autoscale needs --max with at least 1 and at least --min")
 
     def derive(item: Object, server: ScriptServer) -> Value:
@@ -77,7 +89,11 @@ def autoscaler(call: KubectlCall) -> Derive:
             raise RefusedError(f"{ObjectName.of(item)} cannot be scaled")
         kind = BY_TYPE[type(item)]
         target = {"apiVersion": kind.api_version, "kind": kind.kind, "name": item.name}
-        spec = {"scaleTargetRef": target, "minReplicas": max(lowest, 1), "maxReplicas": highest}
+        spec = {
+            "scaleTargetRef": target,
+            "minReplicas": max(min_replicas, 1),
+            "maxReplicas": max_replicas,
+        }
         metadata = {"name": call.text("name", item.name)}
         return _manifest("autoscaling/v2", "HorizontalPodAutoscaler", metadata, spec)
 
@@ -85,53 +101,68 @@ def autoscaler(call: KubectlCall) -> Derive:
 
 
 def service(call: KubectlCall) -> Derive:
-    """Read `kubectl expose`."""
+    """Return the function that builds the Service of `kubectl expose`."""
 
     def derive(item: Object, server: ScriptServer) -> Value:
         document = server.document(item)
         name = ObjectName.of(item)
-        if name.kind not in _SELECTORS:
+        if name.kind not in _SELECTOR_PATH_BY_KIND:
             raise RefusedError(f"{name} cannot be exposed")
-        selector = _pairs(call.text("selector")) or value_at(document, _SELECTORS[name.kind])
+        selector = _parse_labels(call.text("selector")) or value_at(
+            document, _SELECTOR_PATH_BY_KIND[name.kind]
+        )
         if not selector or value_at(document, "spec.selector.matchExpressions"):
             raise RefusedError(f"{name} has no selector that a Service can use", "add --selector")
-        ports = _ports(call, document)
-        if not (ports or call.text("cluster-ip") == "None"):
-            if not server.is_whole(item):
+        ports = _service_ports(call, document)
+        is_headless = call.text("cluster-ip") == "None"
+        if not ports and not is_headless:
+            if not server.is_whole(item):  # a snapshot file omits fields that may have ports
                 raise UndecidedError(f"the ports of {name} were not read", DoubtCode.NOT_READ)
             raise RefusedError(f"{name} has no port", "add --port")
         spec = {"selector": selector, "ports": ports, "type": call.text("type", "ClusterIP")}
-        spec |= {field: call.text(flag) for flag, field in _FIELDS.items() if flag in call.flags}
-        spec |= {"externalIPs": [call.text("external-ip")]} if "external-ip" in call.flags else {}
-        labels = _pairs(call.text("labels")) or dict(item.labels)
-        return _manifest(
-            "v1", "Service", {"name": call.text("name", item.name), "labels": labels}, spec
-        )
+        spec |= {
+            field: call.text(flag)
+            for flag, field in _SERVICE_FIELD_BY_FLAG.items()
+            if flag in call.flags
+        }
+        if "external-ip" in call.flags:
+            spec["externalIPs"] = [call.text("external-ip")]
+        labels = _parse_labels(call.text("labels")) or dict(item.labels)
+        metadata = {"name": call.text("name", item.name), "labels": labels}
+        return _manifest("v1", "Service", metadata, spec)
 
     return derive
 
 
-def _ports(call: KubectlCall, document: Value) -> list[Value]:
+def _service_ports(call: KubectlCall, document: Value) -> list[Value]:
+    """Return the ports of the new Service: that of --port, or else all of the exposed object."""
     containers = (pod_spec_in(document) or {}).get("containers") or ()
-    stated = [port for each in containers for port in each.get("ports") or ()]
-    stated += value_at(document, "spec.ports") or ()
-    numbers = [port.get("containerPort") or port.get("port") for port in stated]
+    declared = [port for container in containers for port in container.get("ports") or ()]
+    declared += value_at(document, "spec.ports") or ()  # if the exposed object is a Service
+    numbers = [port.get("containerPort") or port.get("port") for port in declared]
     numbers = [call.number("port", 0)] if "port" in call.flags else list(dict.fromkeys(numbers))
-    target: Any = call.text("target-port")
-    target = int(target) if re.fullmatch("[0-9]{1,10}", target) else target
+    target_port: Any = call.text("target-port")  # a number, or the name of a container's port
+    if re.fullmatch("[0-9]{1,10}", target_port):
+        target_port = int(target_port)
     return [
         {
-            "name": f"port-{place}" if numbers[1:] else "",
+            # Ports need names only if there are several.
+            "name": f"port-{position}" if len(numbers) > 1 else "",
             "port": number,
             "protocol": call.text("protocol", "TCP"),
-            "targetPort": target or number,
+            "targetPort": target_port or number,
         }
-        for place, number in enumerate(numbers, 1)
+        for position, number in enumerate(numbers, 1)
     ]
 
 
-def _pairs(text: str) -> dict[str, str]:
-    return dict(part.partition("=")[::2] for part in text.split(",") if part)
+def _parse_labels(text: str) -> dict[str, str]:
+    """Parse labels such as "app=web,tier=front"."""
+    labels = {}
+    for part in filter(None, text.split(",")):
+        key, _, value = part.partition("=")
+        labels[key] = value
+    return labels
 
 
 def _manifest(version: str, kind: str, metadata: Value, spec: Any) -> Value:

@@ -1,11 +1,14 @@
-"""What each kubectl verb that edits an object does to it.
+"""What the kubectl verbs that edit an object, such as `scale`, `label` and `patch`, do to it.
 
-Each function here reads a command, and returns its edit and the arguments that name the objects.
+There is one function for each verb. It checks the command's arguments and flags at once, and raises
+UnreadableError if they are wrong. It returns an `Edit`, which a simulation later calls for each
+object, together with the arguments that name the objects. For `kubectl scale deploy/web
+--replicas=3`, those are a function that sets `spec.replicas`, and ("deploy/web",).
 
 Upstream: kubectl pkg/cmd/{annotate,drain,label,patch,rollout,scale,set,taint} (v0.35.4).
 """
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from fnmatch import fnmatchcase
 from typing import Any, Final
 
@@ -35,71 +38,79 @@ from kschedx.replay.apiserver.server import Server
 from kschedx.replay.apiserver.write import schema_in
 
 Edit = Callable[[Value, Object, Server], Any]
-"""A function that returns the new version of an object, and may change the copy that it gets.
+"""A function that returns the new version of an object, as plain JSON values.
 
-It raises RefusedError or UndecidedError.
+It gets a copy of the object as such values, which it may change, the typed object, and the API
+server. It raises RefusedError if kubectl would fail, and UndecidedError if the input lacks what it
+needs.
 """
 Edited = tuple[Edit, Sequence[str]]
+"""A parsed command: its edit, and the arguments that name the objects to edit."""
 
-_WITH_REVISIONS: Final = ("DaemonSet", "Deployment", "StatefulSet")
-_EFFECTS: Final = (NO_SCHEDULE, PREFER_NO_SCHEDULE, NO_EXECUTE)
-_PAUSABLE: Final = ("Deployment",)
+_KINDS_WITH_REVISIONS: Final = ("DaemonSet", "Deployment", "StatefulSet")
+_TAINT_EFFECTS: Final = (NO_SCHEDULE, PREFER_NO_SCHEDULE, NO_EXECUTE)
+_PAUSABLE_KINDS: Final = ("Deployment",)
 _PATCH_TYPES: Final = ("strategic", "merge", "json")
 
 
-def _merging(patch: Any, document: Value) -> Any:
+def _merge_into(patch: Any, document: Value) -> Any:
     return merge_patched(document, patch)
 
 
-def _refused(item: Object, predicate: str, hint: str | None = None) -> RefusedError:
+def _refusal(item: Object, predicate: str, hint: str | None = None) -> RefusedError:
+    """Return the error for an object. `predicate` is the rest of a sentence about the object."""
     return RefusedError(f"{ObjectName.of(item)} {predicate}", hint)
 
 
-def _objects_and_pairs(call: KubectlCall) -> tuple[Sequence[str], Sequence[str]]:
-    """Split the arguments before the first that is KEY=VALUE or KEY-."""
+def _split_objects_and_pairs(call: KubectlCall) -> tuple[Sequence[str], Sequence[str]]:
+    """Split the arguments into those that name objects, and the KEY=VALUE or KEY- after them."""
     words = call.arguments
     is_pair = ["=" in word[1:] or (word.endswith("-") and word != "-") for word in words]
-    first = is_pair.index(True) if any(is_pair) else len(words)
-    if not all(is_pair[first:]):
+    first_pair = is_pair.index(True) if any(is_pair) else len(words)
+    if not all(is_pair[first_pair:]):
         raise UnreadableError("all objects must come before the first KEY=VALUE")
-    return words[:first], words[first:]
+    return words[:first_pair], words[first_pair:]
 
 
-def _assignments(pairs: Sequence[str]) -> dict[str, str | None]:
-    """Read KEY=VALUE and KEY-, which removes the key."""
+def _parse_assignments(pairs: Sequence[str]) -> dict[str, str | None]:
+    """Parse words such as KEY=VALUE. KEY- removes the key, and gives the value None."""
     if not pairs:
         raise UnreadableError("the command needs at least one KEY=VALUE")
     values: dict[str, str | None] = {}
     for pair in pairs:
         key, equals, value = pair.partition("=")
-        key = key if equals else key.removesuffix("-")
-        if key in values and (values[key] is None) == bool(equals):
-            raise UnreadableError("one command cannot both set and remove a key")
-        values[key] = value if equals else None
+        is_removal = not equals
+        if is_removal:
+            key = key.removesuffix("-")
+        if key in values:
+            was_removal = values[key] is None
+            if was_removal != is_removal:
+                raise UnreadableError("one command cannot both set and remove a key")
+        values[key] = None if is_removal else value
     return values
 
 
 def scale(call: KubectlCall) -> Edited:
     """Read `kubectl scale`."""
     replicas = call.number("replicas", -1)
-    expected = call.number("current-replicas", -1)
+    expected = call.number("current-replicas", -1)  # -1 means that any number will do
     if replicas < 0:
         raise UnreadableError("kubectl scale needs --replicas with a number of at least 0")
 
     def edit(document: Value, item: Object, server: Server) -> Any:
         if not isinstance(item, Scalable):
-            raise _refused(item, "cannot be scaled")
+            raise _refusal(item, "cannot be scaled")
         if expected not in (-1, item.replicas):
-            raise _refused(item, f"has {item.replicas} replicas, and not {expected}")
-        return _merging({"spec": {"replicas": replicas}}, document)
+            raise _refusal(item, f"has {item.replicas} replicas, and not {expected}")
+        return _merge_into({"spec": {"replicas": replicas}}, document)
 
     return edit, call.arguments
 
 
 def mark(call: KubectlCall) -> Edited:
     """Read `kubectl label` or `kubectl annotate`."""
-    objects, pairs = _objects_and_pairs(call)
-    values = _assignments(pairs)
+    objects, pairs = _split_objects_and_pairs(call)
+    values = _parse_assignments(pairs)
     overwrites = call.is_set("overwrite")
     field = "labels" if call.verb == "label" else "annotations"
     if any(label_key_error(key) for key, value in values.items() if value is not None):
@@ -109,15 +120,16 @@ def mark(call: KubectlCall) -> Edited:
         stored = getattr(item.metadata, field)
         for key, value in values.items():
             if value is not None and stored.get(key, value) != value and not overwrites:
-                raise _refused(item, f"has a value for {key} already", "add --overwrite")
-        return _merging({"metadata": {field: values}}, document)
+                raise _refusal(item, f"has a value for {key} already", "add --overwrite")
+        return _merge_into({"metadata": {field: values}}, document)
 
     return edit, objects
 
 
 def marked_keys(call: KubectlCall) -> list[str]:
     """Return the keys that `kubectl label` or `kubectl annotate` writes or removes."""
-    return list(_assignments(_objects_and_pairs(call)[1]))
+    _, pairs = _split_objects_and_pairs(call)
+    return list(_parse_assignments(pairs))
 
 
 def cordon(call: KubectlCall) -> Edited:
@@ -125,107 +137,126 @@ def cordon(call: KubectlCall) -> Edited:
 
     def edit(document: Value, item: Object, server: Server) -> Any:
         if not isinstance(item, Node):
-            raise _refused(item, "is no node")
-        return _merging({"spec": {"unschedulable": call.verb != "uncordon"}}, document)
+            raise _refusal(item, "is no node")
+        return _merge_into({"spec": {"unschedulable": call.verb != "uncordon"}}, document)
 
     return edit, node_words(call)
 
 
 def node_words(call: KubectlCall) -> Sequence[str]:
-    """Return the arguments of a verb for nodes, with the kind that it implies."""
+    """Return the arguments of `cordon`, `uncordon` or `drain`, with the implied kind "nodes"."""
     words = call.arguments
     return words if any("/" in word for word in words) else ("nodes", *words)
 
 
 def taint(call: KubectlCall) -> Edited:
     """Read `kubectl taint`."""
-    is_taint = [bool({"=", ":"} & set(word)) or word.endswith("-") for word in call.arguments]
+    is_taint = ["=" in word or ":" in word or word.endswith("-") for word in call.arguments]
     if not any(is_taint):
         raise UnreadableError("kubectl taint needs a taint, such as KEY=VALUE:NoSchedule")
-    first = is_taint.index(True)
+    first_taint = is_taint.index(True)
+    objects = call.arguments[:first_taint]
+    taint_words = call.arguments[first_taint:]
     overwrites = call.is_set("overwrite")
-    if any("/" in word for word in call.arguments[:first]):
+    if any("/" in word for word in objects):
         raise UnreadableError("kubectl taint does not take KIND/NAME", "write: taint nodes NAME")
-    added = [_taint(word) for word in call.arguments[first:] if not word.endswith("-")]
-    removed = [_taint(word) for word in call.arguments[first:] if word.endswith("-")]
-    if any(_is_meant(gone, new) for gone in removed for new in added):
+    added = [_parse_taint(word) for word in taint_words if not word.endswith("-")]
+    removed = [_parse_taint(word) for word in taint_words if word.endswith("-")]
+    if any(_refers_to(removal, addition) for removal in removed for addition in added):
         raise UnreadableError("one command cannot both add and remove a taint")
 
     def edit(document: Value, item: Object, server: Server) -> Any:
         if not isinstance(item, Node):
-            raise _refused(item, "is no node")
+            raise _refusal(item, "is no node")
         stored = document["spec"].get("taints", [])
-        kept = [old for old in stored if not any(_is_meant(new, old) for new in added)]
+        kept = _without_taints(stored, added)
         if kept != stored and not overwrites:
-            raise _refused(item, "has a taint with that key and effect already", "add --overwrite")
-        for gone in removed:
-            if not any(_is_meant(gone, old) for old in kept):
-                raise _refused(item, f"has no taint {gone['key']}")
-            kept = [old for old in kept if not _is_meant(gone, old)]
-        return _merging({"spec": {"taints": [*added, *kept]}}, document)
+            raise _refusal(item, "has a taint with that key and effect already", "add --overwrite")
+        for removal in removed:
+            if not any(_refers_to(removal, existing) for existing in kept):
+                raise _refusal(item, f"has no taint {removal['key']}")
+            kept = _without_taints(kept, [removal])
+        return _merge_into({"spec": {"taints": [*added, *kept]}}, document)
 
-    return edit, call.arguments[:first]
+    return edit, objects
 
 
-def _taint(word: str) -> Value:
+def _without_taints(stored: Sequence[Value], stated: Sequence[Value]) -> list[Value]:
+    """Return those of a node's taints to which none of the command's taints refers."""
+    kept = []
+    for existing in stored:
+        if not any(_refers_to(stated_taint, existing) for stated_taint in stated):
+            kept.append(existing)
+    return kept
+
+
+def _parse_taint(word: str) -> Value:
+    """Parse KEY=VALUE:EFFECT, or a removal. KEY- removes any effect, and gives an empty one."""
     pair, _, effect = word.removesuffix("-").partition(":")
     key, equals, value = pair.partition("=")
     is_any_effect = word.endswith("-") and ":" not in word and not equals
-    if not is_label(key, value) or not (effect in _EFFECTS or is_any_effect):
+    if not is_label(key, value) or not (effect in _TAINT_EFFECTS or is_any_effect):
         raise UnreadableError(
-            f"write a taint as KEY=VALUE:EFFECT, with one of {', '.join(_EFFECTS)}"
+            f"write a taint as KEY=VALUE:EFFECT, with one of {', '.join(_TAINT_EFFECTS)}"
         )
     return {"key": key, "value": value, "effect": effect}
 
 
-def _is_meant(stated: Value, stored: Value) -> bool:
+def _refers_to(stated: Value, stored: Value) -> bool:
+    """Return whether a taint in the command means a stored taint. Their values do not matter."""
     return stated["key"] == stored.get("key") and stated["effect"] in ("", stored.get("effect"))
 
 
 def patch(call: KubectlCall, body: Any) -> Edited:
-    """Read `kubectl patch`, whose patch is `body`."""
-    kind = call.text("type", "strategic").lower()
-    if kind not in _PATCH_TYPES or not isinstance(body, list if kind == "json" else dict):
-        problem = "a patch must be an object, or with --type=json a list"
-        raise UnreadableError(problem if kind in _PATCH_TYPES else "--type has an unknown value")
+    """Read `kubectl patch`, whose parsed patch is `body`."""
+    patch_type = call.text("type", "strategic").lower()
+    if patch_type not in _PATCH_TYPES:
+        raise UnreadableError("--type has an unknown value")
+    if not isinstance(body, list if patch_type == "json" else dict):
+        raise UnreadableError("a patch must be an object, or with --type=json a list")
 
     def edit(document: Value, item: Object, server: Server) -> Any:
-        if kind == "strategic" and BY_TYPE[type(item)].custom:
-            raise _refused(item, "takes no strategic patch", "add --type=merge")
+        if patch_type == "strategic" and BY_TYPE[type(item)].custom:
+            raise _refusal(item, "takes no strategic patch", "add --type=merge")
         try:
-            if kind == "strategic":
+            if patch_type == "strategic":
                 return strategically_patched(document, body, schema_in(document))
             if isinstance(body, list):
                 return json_patched(document, body)
-            return _merging(body, document)
+            return _merge_into(body, document)
         except PatchError as error:
+            # The real object may have the field, if it is one that the input leaves out.
             if not (server.is_whole(item) or is_read(type(item), error.pointer)):
                 why = f"{error.pointer} of {ObjectName.of(item)} was not read"
                 raise UndecidedError(why, DoubtCode.NOT_READ) from None
-            raise _refused(item, f"cannot be patched: {error}") from None
+            raise _refusal(item, f"cannot be patched: {error}") from None
 
     return edit, call.arguments
 
 
-def _containers(document: Value, item: Object, pattern: str) -> list[Value]:
-    every = containers_in(document)
-    chosen = [each for each in every if fnmatchcase(str(each.get("name")), pattern)]
-    if not chosen:
-        names = ", ".join(str(each.get("name")) for each in every)
-        raise _refused(item, f"has no container {pattern}", names and f"containers: {names}")
-    return chosen
+def _matching_containers(document: Value, item: Object, pattern: str) -> list[Value]:
+    """Return the containers whose names match a pattern such as "*". Raises if none does."""
+    containers = containers_in(document)
+    matching = [
+        container for container in containers if fnmatchcase(str(container.get("name")), pattern)
+    ]
+    if not matching:
+        names = ", ".join(str(container.get("name")) for container in containers)
+        hint = f"containers: {names}" if names else ""
+        raise _refusal(item, f"has no container {pattern}", hint)
+    return matching
 
 
 def set_image(call: KubectlCall) -> Edited:
     """Read `kubectl set image`."""
-    objects, pairs = _objects_and_pairs(call)
-    images = _assignments(pairs)
+    objects, pairs = _split_objects_and_pairs(call)
+    images = _parse_assignments(pairs)
     if not all(images.values()):
         raise UnreadableError("write each image as CONTAINER=IMAGE")
 
     def edit(document: Value, item: Object, server: Server) -> Any:
         for name, image in images.items():
-            for container in _containers(document, item, name):
+            for container in _matching_containers(document, item, name):
                 container["image"] = image
         return document
 
@@ -233,8 +264,11 @@ def set_image(call: KubectlCall) -> Edited:
 
 
 def amounts_in(call: KubectlCall, flag: str) -> dict[str, str]:
-    """Read a flag such as --requests=cpu=2,memory=4Gi."""
-    pairs = (part.partition("=") for part in call.text(flag).split(",") if call.text(flag))
+    """Parse a flag such as --requests=cpu=2,memory=4Gi; empty if the command lacks it."""
+    text = call.text(flag)
+    if not text:
+        return {}
+    pairs = (part.partition("=") for part in text.split(","))
     amounts = {name: amount for name, _, amount in pairs}
     if not all(name and is_quantity(amount) for name, amount in amounts.items()):
         raise UnreadableError(f"--{flag} must be like cpu=500m,memory=2Gi")
@@ -243,13 +277,16 @@ def amounts_in(call: KubectlCall, flag: str) -> dict[str, str]:
 
 def set_resources(call: KubectlCall) -> Edited:
     """Read `kubectl set resources`."""
-    sides = {side: found for side in ("requests", "limits") if (found := amounts_in(call, side))}
-    if not sides:
+    resources = {}
+    for field in ("requests", "limits"):
+        if amounts := amounts_in(call, field):
+            resources[field] = amounts
+    if not resources:
         raise UnreadableError("kubectl set resources needs --requests or --limits")
 
     def edit(document: Value, item: Object, server: Server) -> Any:
-        for container in _containers(document, item, call.text("containers", "*")):
-            container["resources"] = _merging(sides, container["resources"])
+        for container in _matching_containers(document, item, call.text("containers", "*")):
+            container["resources"] = _merge_into(resources, container["resources"])
         return document
 
     return edit, call.arguments
@@ -257,25 +294,31 @@ def set_resources(call: KubectlCall) -> Edited:
 
 def set_env(call: KubectlCall) -> Edited:
     """Read `kubectl set env`."""
-    objects, pairs = _objects_and_pairs(call)
-    values = _assignments((*call.flags.get("env", ()), *pairs))
+    objects, pairs = _split_objects_and_pairs(call)
+    values = _parse_assignments((*call.flags.get("env", ()), *pairs))
 
     def edit(document: Value, item: Object, server: Server) -> Any:
+        # A snapshot file has no variables, so it is not known whether a removal changes anything.
         if None in values.values() and not server.is_whole(item):
             raise UndecidedError(
                 f"the variables of {ObjectName.of(item)} were not read", DoubtCode.NOT_READ
             )
-        for container in _containers(document, item, call.text("containers", "*")):
-            container["env"] = list(_with_variables(container.get("env") or (), values))
+        for container in _matching_containers(document, item, call.text("containers", "*")):
+            container["env"] = _with_variables(container.get("env") or (), values)
         return document
 
     return edit, objects
 
 
-def _with_variables(stored: Sequence[Any], values: Mapping[str, str | None]) -> Iterator[Any]:
-    by_name = {str(value_at(each, "name")): each for each in stored}
-    by_name |= {name: {"name": name, "value": value} for name, value in values.items()}
-    return (each for name, each in by_name.items() if values.get(name, "") is not None)
+def _with_variables(stored: Sequence[Any], values: Mapping[str, str | None]) -> list[Any]:
+    """Return a container's `env` with these values set. A value of None removes its variable."""
+    by_name = {str(value_at(variable, "name")): variable for variable in stored}
+    for name, value in values.items():
+        if value is None:
+            by_name.pop(name, None)
+        else:
+            by_name[name] = {"name": name, "value": value}
+    return list(by_name.values())
 
 
 def set_service_account(call: KubectlCall) -> Edited:
@@ -285,18 +328,21 @@ def set_service_account(call: KubectlCall) -> Edited:
 
     def edit(document: Value, item: Object, server: Server) -> Any:
         if (spec := pod_spec_in(document)) is None:
-            raise _refused(item, "has no pods")
+            raise _refusal(item, "has no pods")
         spec["serviceAccountName"] = spec["serviceAccount"] = call.arguments[-1]
         return document
 
     return edit, call.arguments[:-1]
 
 
-def _rolled_out(item: Object, verb: str, kinds: Sequence[str] = _WITH_REVISIONS) -> Workload:
+def _require_rollout_support(
+    item: Object, verb: str, kinds: Sequence[str] = _KINDS_WITH_REVISIONS
+) -> Workload:
+    """Return `item` as a workload, or raise if a verb of `kubectl rollout` would refuse it."""
     if not isinstance(item, Workload) or item.kind_name not in kinds:
-        raise _refused(item, f"does not support {verb}")
+        raise _refusal(item, f"does not support {verb}")
     if item.paused and verb != "rollout resume":
-        raise _refused(item, "is paused")
+        raise _refusal(item, "is paused")
     return item
 
 
@@ -304,15 +350,17 @@ def restart(call: KubectlCall) -> Edited:
     """Read `kubectl rollout restart`."""
 
     def edit(document: Value, item: Object, server: Server) -> Any:
-        annotations = _rolled_out(item, call.verb).template.metadata.annotations
-        return _marked(document, annotations.get(RESTART_ANNOTATION, "") + "true")
+        annotations = _require_rollout_support(item, call.verb).template.metadata.annotations
+        # kubectl writes the current time. Any value that differs from the old one has that effect.
+        return _with_restart_annotation(document, annotations.get(RESTART_ANNOTATION, "") + "true")
 
     return edit, call.arguments
 
 
-def _marked(document: Value, mark: str) -> Any:
-    template = {"metadata": {"annotations": {RESTART_ANNOTATION: mark}}}
-    return _merging({"spec": {"template": template}}, document)
+def _with_restart_annotation(document: Value, value: str) -> Any:
+    """Return a workload with the restart annotation in its pod template, so that it rolls out."""
+    template = {"metadata": {"annotations": {RESTART_ANNOTATION: value}}}
+    return _merge_into({"spec": {"template": template}}, document)
 
 
 def pause(call: KubectlCall) -> Edited:
@@ -320,37 +368,48 @@ def pause(call: KubectlCall) -> Edited:
     pauses = call.verb == "rollout pause"
 
     def edit(document: Value, item: Object, server: Server) -> Any:
-        if _rolled_out(item, call.verb, _PAUSABLE).paused == pauses:
-            raise _refused(item, "is not paused")
-        return _merging({"spec": {"paused": pauses}}, document)
+        workload = _require_rollout_support(item, call.verb, _PAUSABLE_KINDS)
+        # Pausing a paused workload is refused above, so this only applies to `rollout resume`.
+        if workload.paused == pauses:
+            raise _refusal(item, "is not paused")
+        return _merge_into({"spec": {"paused": pauses}}, document)
 
     return edit, call.arguments
 
 
 def undo(call: KubectlCall) -> Edited:
     """Read `kubectl rollout undo`."""
-    wanted = call.number("to-revision", 0)
+    requested = call.number("to-revision", 0)
 
     def edit(document: Value, item: Object, server: Server) -> Any:
-        revisions = server.revisions.of(_rolled_out(item, call.verb))
-        number = wanted or max(sorted(revisions)[:-1], default=-1)
-        if not revisions or not value_at(revisions.get(number, document), "spec"):
+        templates = server.revisions.of(
+            _require_rollout_support(item, call.verb)
+        )  # by revision number
+        previous = max(sorted(templates)[:-1], default=-1)
+        number = requested or previous
+        # The input may lack all revisions, or have the wanted one without its pod spec.
+        if not templates or not value_at(templates.get(number, document), "spec"):
             raise UndecidedError(
                 f"the revisions of {ObjectName.of(item)} were not read", DoubtCode.NOT_READ
             )
-        if number not in revisions:
-            raise _refused(
-                item, f"has no revision {wanted}" if wanted else "has no earlier revision"
+        if number not in templates:
+            raise _refusal(
+                item, f"has no revision {requested}" if requested else "has no earlier revision"
             )
         limit = value_at(document, "spec.revisionHistoryLimit")
-        if isinstance(limit, int) and sum(each > number for each in revisions) > limit:
-            why = f"its revisionHistoryLimit of {limit} may have deleted revision {number}"
-            raise UndecidedError(f"{ObjectName.of(item)} may not roll back: {why}")
-        if number == max(revisions):
+        newer_revisions = sum(other > number for other in templates)
+        if isinstance(limit, int) and newer_revisions > limit:
+            raise UndecidedError(
+                f"{ObjectName.of(item)} may not roll back: "
+                f"its revisionHistoryLimit of {limit} may have deleted revision {number}"
+            )
+        if number == max(templates):  # that is the current revision
             return document
-        looks_equal = not changed_fields(document["spec"]["template"], revisions[number])
-        document["spec"]["template"] = revisions[number]
-        # The two differ in fields that were not read.
-        return _marked(document, f"revision {number}") if looks_equal else document
+        looks_equal = not changed_fields(document["spec"]["template"], templates[number])
+        document["spec"]["template"] = templates[number]
+        if looks_equal:
+            # Two revisions always differ, here in fields that were not read. So force a rollout.
+            return _with_restart_annotation(document, f"revision {number}")
+        return document
 
     return edit, call.arguments

@@ -1,4 +1,9 @@
-"""The verbs and flags of kubectl that kschedx reads, in all the spellings that kubectl takes.
+"""Parses a kubectl command line into its verb, its arguments and its flags.
+
+For example, `-n shop set image deploy/web app=web:2` has the verb "set image", two arguments and
+one flag. The tables list the verbs and flags that kschedx reads. Most verbs are parsed strictly:
+any other flag is an error, because its effect would be unknown. The lenient verbs, such as `get`,
+accept any flag.
 
 Upstream: `kubectl VERB --help` (1.34), github.com/spf13/pflag.
 """
@@ -12,14 +17,15 @@ from kschedx.base.similar import closest_names, did_you_mean
 from kschedx.changes.deploy.errors import UnreadableError
 from kschedx.model.cluster.printed_commands import kubectl
 
-# A flag with a value ends in "=". Its short form follows a comma.
+# Flags are separated by spaces. One that takes a value ends in "=", and its short form follows a
+# comma: "namespace,n=" stands for --namespace and -n.
 GLOBAL_FLAGS: Final = "namespace,n= context= kubeconfig= request-timeout= v,v= cache-dir="
 _WRITING: Final = "dry-run output,o= field-manager= record"
 _FILES: Final = "filename,f= recursive,R kustomize,k="
 _SELECTING: Final = f"{_FILES} selector,l= all"
-_MANY: Final = f"{_SELECTING} all-namespaces,A field-selector="
+_SELECTING_MANY: Final = f"{_SELECTING} all-namespaces,A field-selector="
 _CREATING: Final = f"{_WRITING} save-config validate"
-_FLAGS: Final = {
+_STRICT_VERBS: Final = {
     "apply": f"{_WRITING} {_FILES} validate server-side force-conflicts selector,l= all prune "
     "prune-allowlist=",
     "autoscale": f"{_CREATING} {_FILES} min= max= cpu= cpu-percent= memory= name=",
@@ -43,24 +49,26 @@ _FLAGS: Final = {
     "set resources": f"{_WRITING} {_SELECTING} containers,c= requests= limits=",
     "set serviceaccount": f"{_WRITING} {_FILES} all",
     "scale": f"{_WRITING} {_SELECTING} replicas= current-replicas=",
-    "label": f"{_WRITING} {_MANY} overwrite",
-    "annotate": f"{_WRITING} {_MANY} overwrite",
+    "label": f"{_WRITING} {_SELECTING_MANY} overwrite",
+    "annotate": f"{_WRITING} {_SELECTING_MANY} overwrite",
     "taint": f"{_WRITING} selector,l= all overwrite",
     "cordon": "dry-run selector,l=",
     "uncordon": "dry-run selector,l=",
     "drain": "dry-run selector,l= ignore-daemonsets delete-emptydir-data force disable-eviction "
     "grace-period= timeout= pod-selector= skip-wait-for-delete-timeout= chunk-size=",
-    "delete": f"dry-run output,o= {_MANY} ignore-not-found force now grace-period= wait timeout= "
-    "cascade",
+    "delete": f"dry-run output,o= {_SELECTING_MANY} ignore-not-found force now grace-period= wait "
+    "timeout= cascade",
     "rollout restart": f"output,o= field-manager= {_FILES} selector,l=",
     "rollout pause": f"output,o= field-manager= {_FILES} selector,l=",
     "rollout resume": f"output,o= field-manager= {_FILES} selector,l=",
     "rollout undo": f"dry-run output,o= {_FILES} selector,l= to-revision=",
     "rollout status": f"{_FILES} selector,l= timeout= watch,w",
-    "wait": f"output,o= {_MANY} for= timeout=",
+    "wait": f"output,o= {_SELECTING_MANY} for= timeout=",
 }
-VERBS: Final = tuple(_FLAGS)
+"""The verbs that are parsed strictly, each with all the flags that it may have."""
+VERBS: Final = tuple(_STRICT_VERBS)
 _UNREAD_KINDS: Final = "clusterrole clusterrolebinding configmap ingress role rolebinding secret"
+"""The kinds for `kubectl create` of which little more than the name and the keys matter."""
 READING_VERBS: Final = (
     *("api-resources", "api-versions", "cluster-info", "completion", "describe", "diff", "events"),
     *("explain", "get", "kustomize", "logs", "options", "top", "version"),
@@ -69,7 +77,7 @@ READING_VERBS: Final = (
     "config view",
 )
 _READING: Final = "output,o= selector,l= field-selector= all-namespaces,A"
-_LENIENT: Final = {
+_LENIENT_VERBS: Final = {
     **dict.fromkeys(READING_VERBS, _READING),
     "diff": f"{_FILES} server-side force-conflicts",
     "get": f"{_READING} watch,w watch-only",
@@ -81,7 +89,7 @@ _LENIENT: Final = {
         for kind in _UNREAD_KINDS.split()
     },
 }
-"""The verbs that take any flag, each with the flags that are read."""
+"""The verbs that accept any flag, each with those of its flags that kschedx looks at."""
 _SYNONYMS: Final = {
     "create cj": "create cronjob",
     "create cm": "create configmap",
@@ -103,8 +111,9 @@ _HINTS: Final = {
         "give it to kschedx itself, before the word kubectl",
     ),
 }
+"""The advice for some flags that kschedx does not read."""
 _BOOLEANS: Final = {"true": True, "t": True, "1": True, "false": False, "f": False, "0": False}
-_NAME: Final = lazy_compile(r"[a-z][a-z-]{0,29}")
+_HARMLESS_WORD: Final = lazy_compile(r"[a-z][a-z-]{0,29}")
 _INTEGER: Final = lazy_compile(r"[-+]?[0-9]{1,10}")
 
 
@@ -122,6 +131,7 @@ class KubectlCall(Record):
         return kubectl(*self.verb.split())
 
     def text(self, name: str, default: str = "") -> str:
+        """Return the value of a flag. If the flag is repeated, the last value counts."""
         return self.flags.get(name, (default,))[-1]
 
     def is_set(self, name: str, *, default: bool = False) -> bool:
@@ -139,103 +149,121 @@ class KubectlCall(Record):
 
 
 def shown(word: str) -> str:
-    """Return the name of a program, verb or flag for a message. Any other word may be a secret."""
-    return word if _NAME.fullmatch(word.lstrip("-").lower()) else "this word"
+    """Return a word for an error message, or "this word" if it may be a secret.
+
+    Only a word that looks like the name of a program, a verb or a flag is shown.
+    """
+    return word if _HARMLESS_WORD.fullmatch(word.lstrip("-").lower()) else "this word"
 
 
 def parse_call(words: Sequence[str]) -> KubectlCall:
     """Parse the words after "kubectl". Raises UnreadableError."""
-    verb, length = _verb(leading_arguments(words))
-    flags = flags_in(words, _flags_of(verb), strict=verb in _FLAGS)
-    return KubectlCall(verb, flags.pop("", ())[length:], flags)
+    verb, words_in_verb = _find_verb(leading_arguments(words))
+    flags = flags_in(words, _flags_of(verb), strict=verb in _STRICT_VERBS)
+    arguments = flags.pop("", ())[words_in_verb:]
+    return KubectlCall(verb, arguments, flags)
 
 
 def verb_of(words: Sequence[str]) -> str:
     """Return the verb in the words after "kubectl". Raises UnreadableError."""
-    return _verb(leading_arguments(words))[0]
+    verb, _ = _find_verb(leading_arguments(words))
+    return verb
 
 
 def flag_names(verb: str) -> set[str]:
     """Return the long names of the flags that kschedx reads for a verb."""
-    return {name for name, _ in _table(_flags_of(verb)).values()}
+    return {name for name, _ in _spelling_table(_flags_of(verb)).values()}
 
 
 def _flags_of(verb: str) -> str:
-    return f"{GLOBAL_FLAGS} {_FLAGS.get(verb) or _LENIENT[verb]}"
+    return f"{GLOBAL_FLAGS} {_STRICT_VERBS.get(verb) or _LENIENT_VERBS[verb]}"
 
 
 def leading_arguments(words: Sequence[str]) -> list[str]:
     """Return the first two words that are neither flags of kubectl nor their values."""
-    return [word for name, word in _split(words, _EVERY_FLAG, strict=False) if not name][:2]
+    arguments = [word for flag, word in _split_flags(words, _EVERY_FLAG, strict=False) if not flag]
+    return arguments[:2]
 
 
 def flags_in(words: Sequence[str], known: str, *, strict: bool) -> dict[str, tuple[str, ...]]:
-    """Return the values of each flag, and the arguments under "". Raises UnreadableError."""
+    """Return the values of each flag by its long name, and all other words under the key "".
+
+    `known` lists the flags in the notation of `GLOBAL_FLAGS`. Any other flag raises UnreadableError
+    if `strict` is set, and otherwise gets the name "unknown".
+    """
     flags: dict[str, tuple[str, ...]] = {}
-    for name, value in _split(words, _table(known), strict=strict):
+    for name, value in _split_flags(words, _spelling_table(known), strict=strict):
         flags[name] = (*flags.get(name, ()), value)
     return flags
 
 
-def _verb(leading: Sequence[str]) -> tuple[str, int]:
-    """Return the verb that the first two arguments name, and how many of them it takes."""
+def _find_verb(leading: Sequence[str]) -> tuple[str, int]:
+    """Return the verb that the first one or two arguments name, and how many words it has."""
     if not leading:
         raise UnreadableError("kubectl has no verb", "write a whole command")
-    verbs = [*_FLAGS, *_LENIENT]
-    both = " ".join(leading)
-    if leading[1:] and (verb := _SYNONYMS.get(both, both)) in verbs:
-        return verb, 2
-    has_parts = any(verb.startswith(f"{leading[0]} ") for verb in verbs)
-    if (
-        leading[0] in verbs
-        and " " not in leading[0]
-        and not (leading[0] == "create" and leading[1:])
-    ):
-        return leading[0], 1
-    name = " ".join(map(shown, leading if has_parts else leading[:1]))
+    verbs = [*_STRICT_VERBS, *_LENIENT_VERBS]
+    first_word = leading[0]
+    has_two_words = len(leading) > 1
+    if has_two_words:
+        both_words = " ".join(leading)
+        verb = _SYNONYMS.get(both_words, both_words)
+        if verb in verbs:
+            return verb, 2
+    # Plain `kubectl create` takes no argument, so a second word is an unknown subcommand.
+    is_unknown_subcommand = first_word == "create" and has_two_words
+    if first_word in verbs and " " not in first_word and not is_unknown_subcommand:
+        return first_word, 1
+
+    has_subcommands = any(known.startswith(f"{first_word} ") for known in verbs)
+    name = " ".join(map(shown, leading)) if has_subcommands else shown(first_word)
     hint = did_you_mean(closest_names(name, verbs, 1)) or "kschedx try -h lists the verbs"
     raise UnreadableError(f"kschedx cannot read kubectl {name}", hint)
 
 
-def _table(flags: str) -> dict[str, tuple[str, bool]]:
-    """Return the long name of each spelling of these flags, and whether it takes a value."""
+def _spelling_table(flags: str) -> dict[str, tuple[str, bool]]:
+    """Map each spelling of these flags, such as "-n", to its name and whether it takes a value."""
     table = {}
     for flag in flags.split():
         name, _, short = flag.removesuffix("=").partition(",")
-        for spelling in (f"--{name}", *([f"-{short}"] if short else [])):
-            table[spelling] = name, flag.endswith("=")
+        takes_value = flag.endswith("=")
+        table[f"--{name}"] = name, takes_value
+        if short:
+            table[f"-{short}"] = name, takes_value
     return table
 
 
-_EVERY_FLAG: Final = _table(" ".join((GLOBAL_FLAGS, *_FLAGS.values())))
+_EVERY_FLAG: Final = _spelling_table(" ".join((GLOBAL_FLAGS, *_STRICT_VERBS.values())))
 
 
-def _split(
+def _split_flags(
     words: Sequence[str], known: Mapping[str, tuple[str, bool]], *, strict: bool
 ) -> Iterator[tuple[str, str]]:
-    """Yield each flag's name and value. An argument has no name."""
-    rest = list(reversed(words))
-    while rest:
-        word = rest.pop()
-        if word == "--":
-            yield from (("", each) for each in reversed(rest))
+    """Yield the long name and the value of each flag. For an argument, the name is empty."""
+    remaining = list(reversed(words))  # a stack, with the next word on top
+    while remaining:
+        word = remaining.pop()
+        if word == "--":  # all later words are arguments
+            yield from (("", argument) for argument in reversed(remaining))
             return
         if not word.startswith("-") or word == "-":
             yield "", word
             continue
+
         spelling, equals, value = word.partition("=")
-        if is_run_on := (not word.startswith("--") and len(spelling) > 2):
+        # A short flag may be followed directly by its value, as in -oyaml, or by more short flags.
+        is_joined = not word.startswith("--") and len(spelling) > 2
+        if is_joined:
             spelling = word[:2]
             value = word[2:]
         if spelling not in known and strict:
             hint = _HINTS.get(spelling) or did_you_mean(closest_names(spelling, known, 1)) or None
             raise UnreadableError(f"kschedx cannot read the flag {shown(spelling)} here", hint)
         name, takes_value = known.get(spelling, ("unknown", False))
-        if is_run_on and not takes_value and spelling in known:  # as in -Al
-            rest.append(f"-{value}")
+        if is_joined and not takes_value and spelling in known:
+            remaining.append(f"-{value}")  # -Al is read as -A, and then as -l
             value = "true"
-        elif not (is_run_on or equals):
-            if takes_value and not rest and strict:
+        elif not (is_joined or equals):
+            if takes_value and not remaining and strict:
                 raise UnreadableError(f"{spelling} needs a value")
-            value = rest.pop() if takes_value and rest else "true"
+            value = remaining.pop() if takes_value and remaining else "true"
         yield name, value

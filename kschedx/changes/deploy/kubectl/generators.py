@@ -1,4 +1,8 @@
-"""The manifests that `kubectl create KIND NAME` makes from its flags.
+"""Builds the manifest that `kubectl create KIND NAME` makes from its flags.
+
+For example, `kubectl create deployment web --image=nginx` in a script has to be simulated like an
+apply of the Deployment that kubectl generates. Of a Secret or a ConfigMap, only the name and the
+keys are built, and never the values.
 
 Upstream: kubectl pkg/cmd/create (v0.35.4).
 """
@@ -23,32 +27,35 @@ _NUMBER: Final = lazy_compile(r"-?[0-9]{1,10}")
 _SERVICE_TYPES: Final = {
     name.lower(): name for name in ("ClusterIP", "ExternalName", "LoadBalancer", "NodePort")
 }
+"""Each type of Service, by the word for it in `kubectl create service`."""
 _KEYS_OF_SECRETS: Final = {"tls": ("tls.crt", "tls.key"), "docker-registry": (".dockerconfigjson",)}
+"""The keys that kubectl gives a Secret, by the type in `kubectl create secret TYPE`."""
 
 
 def generated(call: KubectlCall) -> Named:
-    """Return the object of a command such as `create priorityclass`. Raises UsageError."""
-    if call.verb not in VERBS:
-        return _unread_object(call)
+    """Return the object that a command such as `create priorityclass` creates, with its manifest.
+
+    Raises UsageError.
+    """
+    if call.verb not in VERBS:  # such as `create secret`, of whose flags only some are read
+        return _partial_object(call)
     if call.verb == "create service":
         return _service(call)
-    if (
-        not call.arguments
-        or not call.arguments[0]
-        or (call.arguments[1:] and "image" not in call.flags)
-    ):
+    name = call.arguments[0] if call.arguments else ""
+    # With --image, further arguments are the container's command.
+    has_extra_arguments = len(call.arguments) > 1 and "image" not in call.flags
+    if not name or has_extra_arguments:
         raise UnreadableError(f"{call.name} needs exactly one name")
-    word = call.verb.removeprefix("create ")
-    name = call.arguments[0]
-    kind = parse_kind(word)
-    fields = _FIELDS[word](call, name) if word in _FIELDS else {}
+    subcommand = call.verb.removeprefix("create ")
+    kind = parse_kind(subcommand)
+    fields = _FIELD_BUILDERS[subcommand](call, name) if subcommand in _FIELD_BUILDERS else {}
     metadata = {"name": name, **fields.pop("metadata", {})}
     manifest = {"apiVersion": kind.api_version, "kind": kind.kind, "metadata": metadata, **fields}
     return Named(kind, name, manifest=manifest)
 
 
 def printed_manifest(call: KubectlCall) -> Value:
-    """Return the object that such a command prints with --dry-run. Raises UsageError."""
+    """Return what `kubectl create KIND NAME --dry-run=client -o yaml` prints. Raises UsageError."""
     named = generated(call)
     kind = named.kind
     version = f"{kind.group}/v1".lstrip("/") if isinstance(kind, OtherKind) else kind.api_version
@@ -59,39 +66,52 @@ def printed_manifest(call: KubectlCall) -> Value:
     return {"apiVersion": version, "kind": kind.name, **fields, "metadata": metadata}
 
 
-def _unread_object(call: KubectlCall) -> Named:
+def _partial_object(call: KubectlCall) -> Named:
     """Return an object of which only the name and the keys matter, such as a Secret."""
     kind = kind_named(call.verb.removeprefix("create "))
-    words = list(call.arguments)
-    keys = list(_KEYS_OF_SECRETS.get(words.pop(0), ())) if kind.name == "Secret" and words else []
-    if not words or not words[0]:
+    arguments = list(call.arguments)
+    keys: list[str] = []
+    if kind.name == "Secret" and arguments:
+        secret_type = arguments.pop(0)  # as in `kubectl create secret tls NAME`
+        keys.extend(_KEYS_OF_SECRETS.get(secret_type, ()))
+    if not arguments or not arguments[0]:
         raise UnreadableError(f"{call.name} needs a name")
+    name = arguments[0]
     if kind.name.endswith("RoleBinding"):
-        return Named(kind, words[0], manifest=_binding(call, kind.name, words[0]))
-    keys += (text.partition("=")[0] for text in call.flags.get("from-literal", ()))
-    for text in call.flags.get("from-file", ()):
-        key, equals, _ = text.partition("=")
-        # The empty key stands for unknown ones, as the path may be a folder.
-        keys += [key] if equals else [key.rpartition("/")[2], ""]
-    keys += ("" for _ in call.flags.get("from-env-file", ()))
-    metadata = {"name": words[0], "annotations": {IS_PARTIAL: "true"}}
-    return Named(kind, words[0], manifest={"metadata": metadata, "data": dict.fromkeys(keys, "")})
+        return Named(kind, name, manifest=_binding(call, kind.name, name))
+
+    keys.extend(_keys_in_flags(call))
+    metadata = {"name": name, "annotations": {IS_PARTIAL: "true"}}
+    return Named(kind, name, manifest={"metadata": metadata, "data": dict.fromkeys(keys, "")})
+
+
+def _keys_in_flags(call: KubectlCall) -> list[str]:
+    """Return the data keys that the flags give an object. An empty key stands for unknown ones."""
+    keys = [literal.partition("=")[0] for literal in call.flags.get("from-literal", ())]
+    for source in call.flags.get("from-file", ()):
+        key, equals, _ = source.partition("=")
+        if equals:  # KEY=PATH
+            keys.append(key)
+        else:  # the key is the file's name, but the path may also be a folder with unknown files
+            keys += [source.rpartition("/")[2], ""]
+    if call.flags.get("from-env-file"):
+        keys.append("")
+    return keys
 
 
 def _service(call: KubectlCall) -> Named:
-    """Return a Service, which selects the label app with its own name."""
-    word, name = call.arguments if len(call.arguments) == 2 else ("", "")
-    if word not in _SERVICE_TYPES or not name:
+    """Return the Service of `kubectl create service TYPE NAME`, which selects app=NAME."""
+    type_word, name = call.arguments if len(call.arguments) == 2 else ("", "")
+    if type_word not in _SERVICE_TYPES or not name:
         raise UnreadableError(f"{call.name} needs a type, such as clusterip, and one name")
-    ports = []
-    for text in filter(None, ",".join(call.flags.get("tcp", ())).split(",")):
-        port, _, target = text.partition(":")
-        numbers = [int(w) if _NUMBER.fullmatch(w) else w for w in (port, target or port)]
-        fields = {"port": numbers[0], "targetPort": numbers[1], "protocol": "TCP"}
-        node_port = {"nodePort": call.number("node-port", 0)} if "node-port" in call.flags else {}
-        ports.append({"name": text.replace(":", "-"), **fields, **node_port})
-    more = {"clusterIP": call.text("clusterip"), "externalName": call.text("external-name")}
-    spec = {"type": _SERVICE_TYPES[word], "selector": {"app": name}, "ports": ports, **more}
+    port_pairs = ",".join(call.flags.get("tcp", ())).split(",")
+    spec = {
+        "type": _SERVICE_TYPES[type_word],
+        "selector": {"app": name},
+        "ports": [_service_port(call, pair) for pair in port_pairs if pair],
+        "clusterIP": call.text("clusterip"),
+        "externalName": call.text("external-name"),
+    }
     manifest = {
         "apiVersion": "v1",
         "kind": "Service",
@@ -101,22 +121,43 @@ def _service(call: KubectlCall) -> Named:
     return Named(parse_kind("service"), name, manifest=manifest)
 
 
+def _service_port(call: KubectlCall, pair: str) -> dict[str, object]:
+    """Return the port of a Service for a value of --tcp, such as "80:8080" or "80"."""
+    port, _, target_port = pair.partition(":")
+    fields: dict[str, object] = {
+        "name": pair.replace(":", "-"),
+        "port": _int_or_string(port),
+        "targetPort": _int_or_string(target_port or port),
+        "protocol": "TCP",
+    }
+    if "node-port" in call.flags:
+        fields["nodePort"] = call.number("node-port", 0)
+    return fields
+
+
+def _int_or_string(text: str) -> int | str:
+    return int(text) if _NUMBER.fullmatch(text) else text
+
+
 def _binding(call: KubectlCall, kind: str, name: str) -> Value:
-    """Return a binding with its role, which cannot be changed later."""
+    """Return the manifest of a RoleBinding or ClusterRoleBinding, without its subjects.
+
+    The role matters, because the API server refuses a later change of `roleRef`.
+    """
     group = "rbac.authorization.k8s.io"
-    of = "Role" if call.text("role") else "ClusterRole"
-    role = {"apiGroup": group, "kind": of, "name": _required(call, of.lower())}
+    role_kind = "Role" if call.text("role") else "ClusterRole"
+    role = {"apiGroup": group, "kind": role_kind, "name": _required_flag(call, role_kind.lower())}
     return {"apiVersion": f"{group}/v1", "kind": kind, "metadata": {"name": name}, "roleRef": role}
 
 
-def _required(call: KubectlCall, flag: str) -> str:
+def _required_flag(call: KubectlCall, flag: str) -> str:
     if not call.text(flag):
         raise UnreadableError(f"{call.name} needs --{flag}")
     return call.text(flag)
 
 
 def _deployment(call: KubectlCall, name: str) -> Value:
-    _required(call, "image")
+    _required_flag(call, "image")
     images = ",".join(call.flags["image"]).split(",")
     labels = {"app": name}
     containers = [{"name": _container_name(image), "image": image} for image in images]
@@ -131,42 +172,46 @@ def _deployment(call: KubectlCall, name: str) -> Value:
 
 
 def _container_name(image: str) -> str:
+    """Return the name that kubectl gives a container: its image without registry, path and tag."""
     name = image.rpartition("/")[2].partition("@")[0].partition(":")[0]
     return name.replace("_", "-").replace(".", "-")
 
 
 def _job(call: KubectlCall, name: str) -> Value:
     if "from" in call.flags:
-        return {}  # the CronJob has its spec
-    containers = [{"name": name, "image": _required(call, "image")}]
+        return {}  # the spec comes from the CronJob that --from names
+    containers = [{"name": name, "image": _required_flag(call, "image")}]
     return {"spec": {"template": {"spec": {"containers": containers, "restartPolicy": "Never"}}}}
 
 
 def _cron_job(call: KubectlCall, name: str) -> Value:
     job = _job(call, name)
     job["spec"]["template"]["spec"]["restartPolicy"] = call.text("restart", "OnFailure")
-    return {"spec": {"schedule": _required(call, "schedule"), "jobTemplate": job}}
+    return {"spec": {"schedule": _required_flag(call, "schedule"), "jobTemplate": job}}
 
 
 def _budget(call: KubectlCall, name: str) -> Value:
-    every = parse_selector_text(_required(call, "selector")).requirements or ()
-    exact = {r.key: min(r.values) for r in every if r.operator == IN and len(r.values) == 1}
-    rules = [
+    requirements = parse_selector_text(_required_flag(call, "selector")).requirements or ()
+    # A requirement for exactly one value goes into matchLabels, and the rest into matchExpressions.
+    match_labels = {
+        rule.key: min(rule.values)
+        for rule in requirements
+        if rule.operator == IN and len(rule.values) == 1
+    }
+    match_expressions = [
         {"key": rule.key, "operator": rule.operator, "values": sorted(rule.values)}
-        for rule in every
-        if rule.values != {exact.get(rule.key)}
+        for rule in requirements
+        if rule.values != {match_labels.get(rule.key)}
     ]
-    flags = {
-        "minAvailable": call.text("min-available"),
-        "maxUnavailable": call.text("max-unavailable"),
-    }
-    counts = {
-        k: int(text) if _NUMBER.fullmatch(text) else text for k, text in flags.items() if text
-    }
+    flag_by_field = {"minAvailable": "min-available", "maxUnavailable": "max-unavailable"}
+    counts = {}
+    for field, flag in flag_by_field.items():
+        if text := call.text(flag):
+            counts[field] = _int_or_string(text)
     if len(counts) != 1:
         raise UnreadableError("a budget needs either --min-available or --max-unavailable")
-    labels = {"matchLabels": exact, "matchExpressions": rules}
-    return {"spec": {"selector": labels, **counts}}
+    selector = {"matchLabels": match_labels, "matchExpressions": match_expressions}
+    return {"spec": {"selector": selector, **counts}}
 
 
 def _priority_class(call: KubectlCall, name: str) -> Value:
@@ -186,7 +231,7 @@ def _quota(call: KubectlCall, name: str) -> Value:
     return {"spec": {"hard": amounts_in(call, "hard"), "scopes": scopes}}
 
 
-_FIELDS: Final[Mapping[str, Callable[[KubectlCall, str], Value]]] = {
+_FIELD_BUILDERS: Final[Mapping[str, Callable[[KubectlCall, str], Value]]] = {
     "cronjob": _cron_job,
     "deployment": _deployment,
     "job": _job,
@@ -194,3 +239,7 @@ _FIELDS: Final[Mapping[str, Callable[[KubectlCall, str], Value]]] = {
     "priorityclass": _priority_class,
     "quota": _quota,
 }
+"""By subcommand of `kubectl create`, the function that builds the fields of the manifest.
+
+A kind without an entry, such as Namespace, has nothing but its name.
+"""

@@ -1,4 +1,8 @@
-"""`kubectl apply --prune`: an apply, and the deletion of what earlier applies have left.
+"""Simulates `kubectl apply --prune`, which also deletes objects that the files no longer have.
+
+kubectl deletes an object if it has one of certain kinds, matches the selector, is missing from the
+files, and has the annotation of an earlier client-side apply. If the input does not show all that
+for some kind, the command gets a `Doubt`, which the answer reports as not checked.
 
 Upstream: kubectl pkg/cmd/apply/prune.go, pkg/util/prune (v0.35.4).
 """
@@ -27,18 +31,19 @@ from kschedx.model.snapshot.kinds import APPLIED, MERGED, Kind
 from kschedx.replay.apiserver.documents import metadata_of
 from kschedx.replay.apiserver.named import Named, OtherKind, kind_in
 
-_BY_DEFAULT: Final = (
+_DEFAULT_ALLOWLIST: Final = (
     *("core/v1/ConfigMap", "core/v1/Namespace", "core/v1/PersistentVolume", "core/v1/Pod"),
     *("core/v1/PersistentVolumeClaim", "core/v1/ReplicationController", "core/v1/Secret"),
     *("core/v1/Service", "batch/v1/CronJob", "batch/v1/Job", "networking.k8s.io/v1/Ingress"),
     *("apps/v1/DaemonSet", "apps/v1/Deployment", "apps/v1/ReplicaSet", "apps/v1/StatefulSet"),
 )
+"""The kinds that are pruned without --prune-allowlist, in the notation of that flag."""
 
 
 def pruned_kinds(allowlist: Sequence[str]) -> list[Kind | OtherKind]:
     """Return the kinds in --prune-allowlist, or else the usual ones. Raises UnreadableError."""
     kinds = []
-    for text in allowlist or _BY_DEFAULT:
+    for text in allowlist or _DEFAULT_ALLOWLIST:
         version, _, kind = text.rpartition("/")
         if version.count("/") != 1:
             raise UnreadableError("--prune-allowlist must be like apps/v1/Deployment")
@@ -47,32 +52,21 @@ def pruned_kinds(allowlist: Sequence[str]) -> list[Kind | OtherKind]:
 
 
 class ApplyAndPrune(ChangingCommand, kw_only=True):
-    """Deletes the selected objects that kubectl has applied earlier, and that the files lack."""
+    """`kubectl apply --prune`: an apply, and then the deletion of what the files no longer have."""
 
     apply: WriteManifests
     labels: Selector
+    """The selector for the objects that may be pruned."""
     kinds: Sequence[Kind | OtherKind]
+    """The kinds that may be pruned."""
 
     def parts(self, progress: Progress) -> Iterator[Command]:
         yield self.apply
         if progress.has_failed():
             return
-        server = progress.server()
-        applied = {self._placed(named, server).address for named in self.selection.named}
-        namespaces = {"", *(name.namespace for name in applied)}
-        gone = []
-        unknown = []
-        for kind in self.kinds:
-            if not _is_read(kind, server):
-                unknown.append(kind.name)
-            for named, item in _objects(kind, server):
-                is_selected = named.namespace in namespaces and self.labels.matches(item.labels)
-                if is_selected and named.address not in applied:
-                    was_applied = _was_applied(named, item, server)
-                    gone += [named] if was_applied else []
-                    unknown += [kind.name] if was_applied is None else []
-        if gone:
-            selection = replace(self.selection, named=tuple(gone))
+        pruned, uncertain_kinds = self._find_pruned(progress.server())
+        if pruned:
+            selection = replace(self.selection, named=tuple(pruned))
             yield DeleteObjects(
                 line=self.line,
                 verb=self.verb,
@@ -81,24 +75,44 @@ class ApplyAndPrune(ChangingCommand, kw_only=True):
                 ignores_missing=True,
                 follows_apply=True,
             )
-        if unknown:
-            doubt = f"it is not known which {join_all(sorted(set(unknown)))} objects it prunes"
-            yield KnownResult(
-                line=self.line,
-                verb=self.verb,
-                request=Request(
-                    doubts=[Doubt(doubt, is_about_outcome=False, code=DoubtCode.NOT_READ)]
-                ),
-            )
+        if uncertain_kinds:
+            message = f"it is not known which {join_all(sorted(uncertain_kinds))} objects it prunes"
+            doubt = Doubt(message, is_about_outcome=False, code=DoubtCode.NOT_READ)
+            yield KnownResult(line=self.line, verb=self.verb, request=Request(doubts=[doubt]))
+
+    def _find_pruned(self, server: ScriptServer) -> tuple[list[Named], set[str]]:
+        """Return the objects that kubectl prunes, and the kinds of which it may prune more."""
+        in_files = {self._with_namespace(named, server).address for named in self.selection.named}
+        # kubectl looks at the namespaces of the applied objects, and at cluster-scoped objects.
+        namespaces = {"", *(name.namespace for name in in_files)}
+        pruned: list[Named] = []
+        uncertain_kinds: set[str] = set()
+        for kind in self.kinds:
+            if not _is_read(kind, server):
+                uncertain_kinds.add(kind.name)
+            for named, item in _known_objects(kind, server):
+                is_selected = named.namespace in namespaces and self.labels.matches(item.labels)
+                if not is_selected or named.address in in_files:
+                    continue
+                was_applied = _was_applied(named, item, server)
+                if was_applied is None:
+                    uncertain_kinds.add(kind.name)
+                elif was_applied:
+                    pruned.append(named)
+        return pruned, uncertain_kinds
 
 
 def _is_read(kind: Kind | OtherKind, server: ScriptServer) -> bool:
+    """Return whether the input shows the objects of a kind."""
+    # Of a kind with `only`, such as ConfigMap, a snapshot holds just a few objects. Such kinds, and
+    # those that kschedx has no type for, are only known if a dump of the cluster has them.
     if isinstance(kind, Kind) and not kind.only:
         return server.first.read(kind.type)
-    return any(key[0] == kind.name for key in server.first.unread_objects)
+    return any(kind_name == kind.name for kind_name, _, _ in server.first.unread_objects)
 
 
-def _objects(kind: Kind | OtherKind, server: ScriptServer) -> Iterator[tuple[Named, Object]]:
+def _known_objects(kind: Kind | OtherKind, server: ScriptServer) -> Iterator[tuple[Named, Object]]:
+    """Yield each known object of a kind: its name, and an object with at least its metadata."""
     if isinstance(kind, Kind) and not kind.only:
         items = (item for _, item in sorted(server.snapshot.all(kind.type).items()))
         yield from ((Named.of(item), item) for item in items)
@@ -116,6 +130,7 @@ def _was_applied(named: Named, item: Object, server: ScriptServer) -> bool | Non
     owners = server.known.owners(named.address, stored, known)
     if server.known.last_manifest(named.address, known, KUBECTL, owners) is not None:
         return True
+    # No last manifest is known. That settles the question, unless the input may have omitted it.
     if known.is_whole or item.metadata.controller or not server.first.may_lack_fields:
         return False
     if isinstance(stored, APPLIED + MERGED):  # a saved snapshot records how these were applied

@@ -1,4 +1,9 @@
-"""Query: a `kubectl get` whose output a script uses, answered from the simulated cluster."""
+"""Answers a `kubectl get` whose output a script uses, from the simulated cluster.
+
+An example is `for node in $(kubectl get nodes -o name)`. The output must show the cluster as the
+script's earlier commands have left it. If the input lacks some of the objects or fields, the query
+raises UnreadableError, because a partial output would simulate another script than the real one.
+"""
 
 from collections.abc import Sequence
 from typing import Final
@@ -18,10 +23,14 @@ from kschedx.replay.apiserver.errors import RefusedError
 from kschedx.replay.apiserver.named import Named
 
 STAND_IN: Final = "1999999937"
-"""What a query prints before the cluster is known. It is valid as a name and as a number."""
+"""The placeholder that a query prints while the script is only parsed, without a cluster.
+
+It is valid both as a name and as a number.
+"""
 
 _FLAGS: Final = f"{GLOBAL_FLAGS} output,o= selector,l= field-selector= all-namespaces,A no-headers"
-_WRITE_OUT: Final = "write out the value, or give it with --env NAME=VALUE"
+_WRITE_OUT_HINT: Final = "write out the value, or give it with --env NAME=VALUE"
+"""The advice for a query that cannot be answered."""
 
 
 class Query(Record):
@@ -29,13 +38,13 @@ class Query(Record):
 
     selection: Selection
     path: JsonPath | None
-    """None for -o name."""
+    """The template of `-o jsonpath`; None for `-o name`."""
 
     def sample(self) -> str:
-        """Return an output of the right form, with which the later commands can be read."""
+        """Return a made-up output of the right form, with which later commands can be parsed."""
         if self.path is not None:
             return self.path.sample(STAND_IN)
-        return _name_line(_held_kind(self.selection.named[0]), STAND_IN)
+        return _name_line(_require_simulated_kind(self.selection.named[0]), STAND_IN)
 
     def answer(self, snapshot: Snapshot) -> tuple[str, list[RefusedError]]:
         """Return the output and kubectl's errors. Raises UnreadableError if it is not known."""
@@ -54,50 +63,68 @@ class Query(Record):
             return "", errors or [error]
 
     def _find(self, named: Named, snapshot: Snapshot) -> list[Object]:
-        kind = _held_kind(named)
-        default = snapshot.context_namespace or DEFAULT_NAMESPACE
-        namespace = self.selection.namespace_of(named, default)
-        place = namespace if kind.namespaced and not self.selection.everywhere else None
+        """Return the objects for one entry of the selection, if the input shows enough of them."""
+        kind = _require_simulated_kind(named)
+        default_namespace = snapshot.context_namespace or DEFAULT_NAMESPACE
+        namespace = self.selection.namespace_of(named, default_namespace)
+        is_in_one_namespace = kind.namespaced and not self.selection.everywhere
         exists = kind.key(named.name, namespace) in snapshot.all(kind.type)
-        if not (exists or _has_all(snapshot, kind, place)):
+        if not (
+            exists or _has_all_objects(snapshot, kind, namespace if is_in_one_namespace else None)
+        ):
             hint = "add them to the input, or write out the names"
             raise UnreadableError(f"the {kind.plural} for kubectl get were not all read", hint)
-        for item in snapshot.all(kind.type).values() if snapshot.unknown else ():
-            if self._used_fields & snapshot.unknown.get((kind.type, key_of(item)), frozenset()):
-                raise UnreadableError("the input lacks a field for kubectl get", _WRITE_OUT)
-        return self.selection.find(named, kind, snapshot, default)
+        # An input such as the pasted output of kubectl shows only some fields of its objects.
+        if snapshot.unknown:
+            for item in snapshot.all(kind.type).values():
+                unknown_fields = snapshot.unknown.get((kind.type, key_of(item)), frozenset())
+                if self._used_fields & unknown_fields:
+                    raise UnreadableError(
+                        "the input lacks a field for kubectl get", _WRITE_OUT_HINT
+                    )
+        return self.selection.find(named, kind, snapshot, default_namespace)
 
     @property
     def _used_fields(self) -> set[str]:
+        """The paths of the fields that the query selects by or prints."""
         fields = {path for path, _, _ in self.selection.fields}
-        fields.update(self.path.fields if self.path else ())
-        return fields | {LABELS} if self.selection.labels.requirements else fields
+        if self.path:
+            fields.update(self.path.fields)
+        if self.selection.labels.requirements:
+            fields.add(LABELS)
+        return fields
 
 
 def parse_query(arguments: Sequence[str]) -> Query:
     """Parse the words after "kubectl", whose verb is get. Raises UsageError."""
     flags = flags_in(arguments, _FLAGS, strict=True)
+    # The words that are not flags are under the empty key, and the first of them is the verb.
     call = KubectlCall("get", flags.pop("")[1:], flags)
     selection = selection_of(call, call.arguments, (), needs_all=False)
-    kinds = [_held_kind(named) for named in selection.named]
-    form, _, template = call.text("output").partition("=")
-    if form == "name":
+    kinds = [_require_simulated_kind(named) for named in selection.named]
+    output_format, _, template = call.text("output").partition("=")
+    if output_format == "name":
         return Query(selection, None)
-    if form != "jsonpath":
+    if output_format != "jsonpath":
         hint = "use -o name or -o jsonpath='{.items[*].metadata.name}'"
         raise UnreadableError("kschedx cannot pass on this output of kubectl get", hint)
+    # kubectl prints a List, unless the command names exactly one object.
     is_list = len(selection.named) > 1 or not selection.named[0].name
     return Query(selection, parse_json_path(template, kinds, is_list=is_list))
 
 
-def _held_kind(named: Named) -> Kind:
+def _require_simulated_kind(named: Named) -> Kind:
+    """Return the kind of `named`. Raises UnreadableError unless a simulation tracks that kind."""
     kind = named.kind
     if not isinstance(kind, Kind) or role_of(kind, named.name) is not KindRole.SIMULATED:
-        raise UnreadableError(f"a simulation does not hold the {kind.name} objects", _WRITE_OUT)
+        raise UnreadableError(
+            f"a simulation does not hold the {kind.name} objects", _WRITE_OUT_HINT
+        )
     return kind
 
 
-def _has_all(snapshot: Snapshot, kind: Kind, namespace: str | None) -> bool:
+def _has_all_objects(snapshot: Snapshot, kind: Kind, namespace: str | None) -> bool:
+    """Return whether the input has all objects of a kind in a namespace, or with None in all."""
     if kind.namespaced and snapshot.only_namespace not in (None, namespace):
         return False
     if kind.type is Pod and snapshot.lacks_pods:
@@ -106,5 +133,6 @@ def _has_all(snapshot: Snapshot, kind: Kind, namespace: str | None) -> bool:
 
 
 def _name_line(kind: Kind, name: str) -> str:
+    """Return the line that `-o name` prints for an object, such as "deployment.apps/web"."""
     resource = f"{kind.kind.lower()}.{kind.groups[0]}".rstrip(".")
     return f"{resource}/{name}\n"

@@ -1,4 +1,10 @@
-"""Reads one expanded line of a script into its commands."""
+"""Turns one line of a script, such as `kubectl scale deploy/web --replicas=3`, into commands.
+
+The shell interpreter has already expanded the line's variables and split it into words. This module
+picks the subclass of `Command` for the verb, reads the files that the line names, and translates
+the flags into the command's fields. Nothing is looked up in a cluster yet. Anything that kschedx
+does not support raises UnreadableError.
+"""
 
 import math
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
@@ -42,7 +48,7 @@ from kschedx.replay.apiserver.documents import metadata_of
 from kschedx.replay.apiserver.named import ManifestFile, Named
 
 ReadFile = Callable[[str, bool], Iterable[ManifestFile]]
-"""A function that returns the files at a path, and is told whether to include subfolders."""
+"""A function that returns the files at a path. Its second argument says to include subfolders."""
 
 _EDITS: Final[Mapping[str, Callable[[KubectlCall], edits.Edited]]] = {
     "annotate": edits.mark,
@@ -60,53 +66,68 @@ _EDITS: Final[Mapping[str, Callable[[KubectlCall], edits.Edited]]] = {
     "taint": edits.taint,
     "uncordon": edits.cordon,
 }
-_DERIVED: Final = {"autoscale": derived.autoscaler, "expose": derived.service}
+"""For each verb that edits objects, the function that parses it. `patch` is handled separately."""
+_DERIVING_VERBS: Final = {"autoscale": derived.autoscaler, "expose": derived.service}
+"""For each verb that builds a new object from an existing one, the function that parses it."""
 _CONDITIONS: Final = {
     "delete": "delete",
     "condition=ready": "ready",
     "condition=available": "available",
 }
+"""The supported values of `kubectl wait --for`, each with its value for `WaitFor.condition`."""
 ONLY_READS: Final = "it only reads"
+"""The value of `Command.without_effect` for a command such as `kubectl get`."""
 _DEFAULT_WAIT: Final = "30s"
+"""The default timeout of `kubectl wait`."""
 
 
 class Script(Record):
-    """The commands of a script, and the cluster that they name."""
+    """The commands of a script or of one line, and the cluster that their flags name."""
 
     commands: tuple[Command, ...]
-    """The commands if none fails, and each `kubectl get` prints one made-up object."""
+    """The commands as they would be if none failed, and each `kubectl get` found one object."""
     context: str | None = None
     kubeconfig: str | None = None
     expand: Callable[[Runner], None] | None = None
-    """The function that gives a simulation the real commands; None for a single line."""
+    """A function that runs the script, and hands each command that it reaches to a `Runner`.
+
+    In a simulation, these may differ from `commands`. It is None in the result of `read_line`.
+    """
 
 
 def refuse_files(path: str, recursive: bool) -> Iterable[ManifestFile]:  # noqa: FBT001 - a ReadFile
-    """Read no file."""
+    """Refuse to read any file. This is the `ReadFile` for callers that allow no file access."""
     raise UnreadableError("no file is read", "give manifests as a here-document: -f - <<'EOF'")
 
 
 class Readers(Record):
-    """The functions that read what a script refers to. By default, nothing is read or started."""
+    """The functions that read what a script refers to, such as files and charts.
+
+    With the defaults, no file is read and no program is started.
+    """
 
     file: ReadFile = refuse_files
     kustomization: Callable[[str], Iterable[Any]] | None = None
-    """The function that returns the rendered objects of a folder."""
+    """The function that renders a folder with kustomize; None if that is not allowed."""
     helm: Callable[[Line], Script] | None = None
+    """The function that reads a Helm line; None if helm may not be started."""
     defaults: ReadDefaults = dict
+    """The function that reads the default flags in the user's kuberc."""
 
 
 def read_line(line: Line, readers: Readers) -> Script:
     """Read a command of kubectl, Helm or sleep. Raises KschedxError."""
     if program_of(line.words) == "helm":
         if readers.helm is None:
-            raise _not_started("helm")
+            raise _not_started_error("helm")
         return readers.helm(line)
-    if (arguments := kubectl_arguments(line.words)) is None:
+    arguments = kubectl_arguments(line.words)
+    if arguments is None:  # the program is sleep
         seconds = seconds_in(" ".join(line.words[1:]), "sleep")
         return Script((Sleep(line=line.number, verb="sleep", seconds=seconds),))
     defaults = default_flags(line.words, readers.defaults)
     call = parse_call((*defaults.arguments, *arguments))
+    # Only the first command reports the flags from kuberc.
     first, *others = _Reader(line, call, readers).commands()
     return Script(
         (replace(first, defaults=defaults), *others),
@@ -115,15 +136,21 @@ def read_line(line: Line, readers: Readers) -> Script:
     )
 
 
-def _not_started(program: str) -> UnreadableError:
+def _not_started_error(program: str) -> UnreadableError:
+    """Return the error for a program that the MCP server was not allowed to start."""
     return UnreadableError(
         f"this server does not start {program}", "start it with kschedx mcp --render"
     )
 
 
 def seconds_in(text: str, what: str) -> int:
-    """Return the duration that a flag or `sleep` states. Raises UnreadableError."""
-    nanoseconds = parse_nanoseconds(f"{text}s" if what == "sleep" and text[-1:].isdigit() else text)
+    """Return a duration such as "5m" in whole seconds, rounded up. Raises UnreadableError.
+
+    `what` is the name of the flag that states the duration, or "sleep".
+    """
+    if what == "sleep" and text[-1:].isdigit():  # unlike a flag, sleep needs no unit
+        text += "s"
+    nanoseconds = parse_nanoseconds(text)
     if nanoseconds is None or nanoseconds < 0:
         raise UnreadableError(f"{what} needs a duration, such as 30s or 5m")
     return math.ceil(nanoseconds / 10**9)
@@ -140,43 +167,48 @@ class _Reader(Record):
         command = self._command()
         if not (isinstance(command, WriteManifests) and self.call.is_set("force")):
             return [command]
+        # `kubectl replace --force` deletes the objects, and then creates them.
         deletion = replace(self._delete(command.selection), ignores_missing=True)
         return [deletion, replace(command, verb="create", mode="create")]
 
     def _command(self) -> Command:
+        """Return the command for the line, with regard to --dry-run."""
         verb = self.call.verb
         dry_run = self.call.text("dry-run", "none")
         if verb in READING_VERBS:
-            return self._reading()
+            return self._read_only_command()
         if verb == "config set-context":
             return self._set_context()
-        command = self._by_verb()
+        command = self._command_for_verb()
         if dry_run not in ("none", "false", "true", "client", "server"):
             raise UnreadableError("--dry-run must be none, client or server")
         if dry_run == "server":
-            command = command.apply if isinstance(command, ApplyAndPrune) else command
+            if isinstance(command, ApplyAndPrune):
+                command = command.apply
             return DryRun(
-                **self._place,
+                **self._common_fields,
                 selection=command.selection,
                 without_effect="it is a dry run",
                 command=command,
             )
         if dry_run not in ("none", "false"):
-            return Command(**self._place, without_effect="it is a dry run")
+            return Command(**self._common_fields, without_effect="it is a dry run")
         if verb == "rollout status" and not self.call.is_set("watch", default=True):
-            return Command(**self._place, without_effect=ONLY_READS)
+            return Command(**self._common_fields, without_effect=ONLY_READS)
         return command
 
     @property
-    def _place(self) -> dict[str, Any]:
+    def _common_fields(self) -> dict[str, Any]:
+        """The constructor arguments that every `Command` needs."""
         return {"line": self.line.number, "verb": self.call.verb}
 
     @property
-    def _editing(self) -> dict[str, Any]:
-        usual = f"kubectl-{self.call.verb.split()[0]}"
-        return self._place | {"manager": self.call.text("field-manager", usual)}
+    def _edit_fields(self) -> dict[str, Any]:
+        """The constructor arguments that every `EditObjects` gets, with the field manager."""
+        default_manager = f"kubectl-{self.call.verb.split()[0]}"
+        return self._common_fields | {"manager": self.call.text("field-manager", default_manager)}
 
-    def _by_verb(self) -> Command:
+    def _command_for_verb(self) -> Command:
         call = self.call
         if call.verb == "patch":
             return self._patch()
@@ -184,37 +216,43 @@ class _Reader(Record):
             edit, words = _EDITS[call.verb](call)
             keys = edits.marked_keys(call) if call.verb in ("label", "annotate") else ()
             selection = self._selection(words)
-            return EditObjects(**self._editing, selection=selection, edit=edit, keys=keys)
+            return EditObjects(**self._edit_fields, selection=selection, edit=edit, keys=keys)
         if call.verb in ("wait", "rollout status"):
             return self._wait()
         if call.verb == "delete":
             return self._delete()
-        return self._drain() if call.verb == "drain" else self._write()
+        if call.verb == "drain":
+            return self._drain()
+        return self._write()
 
     def _selection(self, words: Sequence[str]) -> Selection:
+        """Return the objects that the arguments `words`, the files and the selectors name."""
         manifests = list(self._manifests())
+        # `kubectl rollout restart deploy` means all Deployments, even without --all.
         needs_all = not self.call.verb.startswith("rollout")
         return selection_of(self.call, words, manifests, needs_all=needs_all)
 
     def _manifests(self) -> Iterator[Named]:
+        """Yield the objects in the folder after -k, and in the files after -f."""
         if folder := self.call.text("kustomize"):
             if self.readers.kustomization is None:
-                raise _not_started("kustomize")
-            yield from (
-                each for value in self.readers.kustomization(folder) for each in named_in(value)
-            )
+                raise _not_started_error("kustomize")
+            for document in self.readers.kustomization(folder):
+                yield from named_in(document)
+        # -f may be repeated, and each may have a comma-separated list.
         paths = ",".join(self.call.flags.get("filename", ()))
-        for path in paths.split(",") if paths else ():
-            named = [
-                replace(each, file=file)
-                for value, file in self._values(path)
-                for each in named_in(value)
-            ]
-            if not named:
+        if not paths:
+            return
+        for path in paths.split(","):
+            objects: list[Named] = []
+            for document, file in self._documents_at(path):
+                objects.extend(replace(named, file=file) for named in named_in(document))
+            if not objects:
                 raise UnreadableError("a file after -f has no objects")
-            yield from named
+            yield from objects
 
-    def _values(self, path: str) -> Iterator[tuple[Any, ManifestFile]]:
+    def _documents_at(self, path: str) -> Iterator[tuple[Any, ManifestFile]]:
+        """Yield each YAML document at a path, with the file and the line where it begins."""
         if STAND_IN in path:
             raise UnreadableError("a file's name cannot come from kubectl get", "write it out")
         if "://" in path:
@@ -224,7 +262,7 @@ class _Reader(Record):
         else:
             files = self.readers.file(path, self.call.is_set("recursive"))
         for file in files:
-            for document in _parsed(file.text, "the manifest"):
+            for document in _parse_yaml(file.text, "the manifest"):
                 yield document.value, file._replace(line=document.line)
 
     def _patch(self) -> Command:
@@ -232,88 +270,115 @@ class _Reader(Record):
         path = self.call.text("patch-file")
         if bool(text) == bool(path):
             raise UnreadableError("kubectl patch needs either -p or --patch-file")
-        written = (each.value for each in _parsed(text, "the patch"))
-        body = next(written if text else (value for value, _ in self._values(path)), None)
+        if text:
+            bodies = (document.value for document in _parse_yaml(text, "the patch"))
+        else:
+            bodies = (value for value, _ in self._documents_at(path))
+        body = next(bodies, None)
         edit, words = edits.patch(self.call, body)
-        return EditObjects(**self._editing, selection=self._selection(words), edit=edit, patch=body)
+        return EditObjects(
+            **self._edit_fields, selection=self._selection(words), edit=edit, patch=body
+        )
 
-    def _reading(self) -> Command:
+    def _read_only_command(self) -> Command:
+        """Return a command that only reads. By failing or hanging, it can still stop a script."""
         call = self.call
-        selection = Selection((), "")
-        place = self._place | {"without_effect": ONLY_READS}
+        fields = self._common_fields | {"without_effect": ONLY_READS}
         if call.verb == "diff":
             apply = None
-            with suppress(KschedxError):  # whatever it names, it changes nothing
+            with suppress(KschedxError):  # even with unreadable files, it changes nothing
                 apply = self._manifest_command("apply", list(self._manifests()))
-            return DiffCommand(**place, apply=apply)
+            return DiffCommand(**fields, apply=apply)
         if any(call.text(flag) == "true" for flag in ("follow", "watch", "watch-only")):
-            return KnownResult(
-                **place, request=Request(interruption="it never ends", never_ends=True)
-            )
+            request = Request(interruption="it never ends", never_ends=True)
+            return KnownResult(**fields, request=request)
+        selection = Selection((), "")
+        # The value of a flag that kschedx does not know could be mistaken for an object's name.
         if call.verb in ("describe", "get") and "unknown" not in call.flags:
             with suppress(KschedxError):
                 selection = selection_of(call, call.arguments, (), needs_all=False)
-        return Get(**place, selection=selection, takes_prefixes=call.verb == "describe")
+        return Get(**fields, selection=selection, takes_prefixes=call.verb == "describe")
 
     def _set_context(self) -> Command:
         call = self.call
         if call.arguments or not (call.is_set("current") and call.text("namespace")):
             problem = "kubectl config set-context is read only with --current and --namespace"
             raise UnreadableError(problem)
-        unchanged = "it changes nothing in the cluster"
         return SetNamespace(
-            **self._place, namespace=call.text("namespace"), without_effect=unchanged
+            **self._common_fields,
+            namespace=call.text("namespace"),
+            without_effect="it changes nothing in the cluster",
         )
 
     def _write(self) -> Command:
+        """Return the command for `apply`, `create`, `replace`, `autoscale` or `expose`."""
         call = self.call
-        if call.verb in _DERIVED:
-            return self._derived(call.arguments, _DERIVED[call.verb](call))
+        if call.verb in _DERIVING_VERBS:
+            return self._derived_command(call.arguments, _DERIVING_VERBS[call.verb](call))
         if "from" in call.flags:
             kind, _, name = call.text("from").partition("/")
             if not (kind.startswith(("cronjob", "cj")) and name and call.arguments):
                 raise UnreadableError("kubectl create job needs a name, and --from=cronjob/NAME")
-            return self._derived([f"cronjob/{name}"], derived.job_from_cron_job(call))
-        if " " in call.verb:
+            return self._derived_command([f"cronjob/{name}"], derived.job_from_cron_job(call))
+        if " " in call.verb:  # such as "create deployment"
             return self._manifest_command("create", [generated(call)])
         if call.arguments or call.flags.keys().isdisjoint(("filename", "kustomize")):
             raise UnreadableError(f"{call.name} needs files with -f, and no other arguments")
         labels = (
             parse_selector_text(call.text("selector")) if "selector" in call.flags else EVERYTHING
         )
-        named = [n for n in self._manifests() if labels.matches(metadata_of(n.manifest).labels)]
-        if not named:
+        selected = [
+            named
+            for named in self._manifests()
+            if labels.matches(metadata_of(named.manifest).labels)
+        ]
+        if not selected:
             raise UnreadableError("no object in the files has the labels of --selector")
-        command = self._manifest_command(call.verb, named)
-        return self._pruning(command, labels) if call.is_set("prune") else command
+        command = self._manifest_command(call.verb, selected)
+        return self._with_pruning(command, labels) if call.is_set("prune") else command
 
-    def _pruning(self, apply: WriteManifests, labels: Selector) -> Command:
+    def _with_pruning(self, apply: WriteManifests, labels: Selector) -> Command:
         call = self.call
-        if call.is_set("all") == ("selector" in call.flags) or apply.method.server_side:
+        has_either_all_or_selector = call.is_set("all") != ("selector" in call.flags)
+        if not has_either_all_or_selector or apply.method.server_side:
             raise UnreadableError("--prune needs --selector or --all, and a client-side apply")
         kinds = pruned_kinds(call.flags.get("prune-allowlist", ()))
         return ApplyAndPrune(
-            **self._place, selection=apply.selection, apply=apply, labels=labels, kinds=kinds
+            **self._common_fields,
+            selection=apply.selection,
+            apply=apply,
+            labels=labels,
+            kinds=kinds,
         )
 
-    def _derived(self, words: Sequence[str], derive: derived.Derive) -> Command:
-        selection = selection_of(self._only_namespace, words, list(self._manifests()))
+    def _derived_command(self, words: Sequence[str], derive: derived.Derive) -> Command:
+        """Return the command that creates an object from each of those that `words` name."""
+        selection = selection_of(self._call_with_only_namespace, words, list(self._manifests()))
         method = self._method("create")
-        return derived.CreateFrom(**self._place, selection=selection, method=method, derive=derive)
+        return derived.CreateFrom(
+            **self._common_fields, selection=selection, method=method, derive=derive
+        )
 
     def _manifest_command(self, mode: str, named: Sequence[Named]) -> WriteManifests:
-        selection = selection_of(self._only_namespace, (), named)
+        selection = selection_of(self._call_with_only_namespace, (), named)
         return WriteManifests(
-            **self._place, selection=selection, method=self._method(mode), mode=mode
+            **self._common_fields, selection=selection, method=self._method(mode), mode=mode
         )
 
     @property
-    def _only_namespace(self) -> KubectlCall:
+    def _call_with_only_namespace(self) -> KubectlCall:
+        """The call with only its --namespace, for verbs whose --selector finds no stored objects.
+
+        For `apply`, it filters the manifests, and for `expose`, it is the new Service's selector.
+        """
         return KubectlCall(self.call.verb, (), {"namespace": (self.call.text("namespace"),)})
 
     def _method(self, mode: str) -> Method:
+        """Return how kubectl sends its manifests. `mode` is "apply", "create" or "replace"."""
         call = self.call
         is_apply = mode == "apply"
+        # `create` and `replace` are modelled as a server-side apply that knows no conflicts. With
+        # --save-config, they leave the last-applied annotation, as a client-side apply does.
         return Method(
             tool=KUBECTL,
             manager=call.text("field-manager"),
@@ -325,18 +390,20 @@ class _Reader(Record):
 
     def _delete(self, selection: Selection | None = None) -> Command:
         call = self.call
-        cascade = self.call.text("cascade", "true")
+        cascade = call.text("cascade", "true")
         if cascade not in ("true", "false", "background", "foreground", "orphan"):
             raise UnreadableError("--cascade must be background, foreground or orphan")
-        grace = 1 if call.is_set("now") else call.number("grace-period", -1)
+        # A negative grace period means that of each pod. kubectl allows 0 only with --force, for
+        # which 0 is also the default.
+        grace_seconds = 1 if call.is_set("now") else call.number("grace-period", -1)
         if call.is_set("force") and call.verb == "delete":
-            grace = max(grace, 0)
-        elif grace == 0:
-            grace = 1
+            grace_seconds = max(grace_seconds, 0)
+        elif grace_seconds == 0:
+            grace_seconds = 1
         return DeleteObjects(
-            **self._place,
+            **self._common_fields,
             selection=selection or self._selection(call.arguments),
-            grace_seconds=None if grace < 0 else grace,
+            grace_seconds=None if grace_seconds < 0 else grace_seconds,
             waits=call.is_set("wait", default=True),
             in_foreground=cascade == "foreground",
             orphans=cascade in ("orphan", "false"),
@@ -346,43 +413,46 @@ class _Reader(Record):
 
     def _drain(self) -> Command:
         call = self.call
-        pods = self.call.text("pod-selector")
-        grace = call.number("grace-period", -1)
+        pod_selector = self.call.text("pod-selector")
+        grace_seconds = call.number("grace-period", -1)
         options = DrainOptions(
             ignore_daemonsets=call.is_set("ignore-daemonsets"),
             delete_emptydir_data=call.is_set("delete-emptydir-data"),
             force=call.is_set("force"),
             disable_eviction=call.is_set("disable-eviction"),
-            grace_period_seconds=None if grace < 0 else grace,
+            grace_period_seconds=None if grace_seconds < 0 else grace_seconds,
             timeout_seconds=seconds_in(call.text("timeout", "0"), "--timeout"),
-            pod_selector=parse_selector_text(pods) if pods else EVERYTHING,
+            pod_selector=parse_selector_text(pod_selector) if pod_selector else EVERYTHING,
             skip_wait_seconds=max(call.number("skip-wait-for-delete-timeout", 0), 0),
         )
         selection = self._selection(edits.node_words(call))
-        return DrainNodes(**self._place, selection=selection, options=options)
+        return DrainNodes(**self._common_fields, selection=selection, options=options)
 
     def _wait(self) -> Command:
         call = self.call
-        is_rollout = self.call.verb == "rollout status"
-        stated = call.text("for").lower().removesuffix("=true")
-        if not is_rollout and stated not in _CONDITIONS:
-            raise UnreadableError(
-                "--for is read only as delete, condition=Ready or condition=Available"
-            )
-        timeout = seconds_in(
-            call.text("timeout", "0" if is_rollout else _DEFAULT_WAIT), "--timeout"
-        )
+        if call.verb == "rollout status":
+            condition = "rollout"
+            # For `rollout status`, a timeout of 0 means none. For `wait`, it means to look once.
+            timeout = seconds_in(call.text("timeout", "0"), "--timeout") or None
+        else:
+            stated = call.text("for").lower().removesuffix("=true")
+            if stated not in _CONDITIONS:
+                raise UnreadableError(
+                    "--for is read only as delete, condition=Ready or condition=Available"
+                )
+            condition = _CONDITIONS[stated]
+            timeout = seconds_in(call.text("timeout", _DEFAULT_WAIT), "--timeout")
+        selection = self._selection(call.arguments)
         return WaitFor(
-            **self._place,
-            selection=self._selection(call.arguments),
-            condition="rollout" if is_rollout else _CONDITIONS[stated],
-            timeout=None if is_rollout and not timeout else timeout,
+            **self._common_fields, selection=selection, condition=condition, timeout=timeout
         )
 
 
-def _parsed(text: str, name: str) -> list[YamlDocument]:
+def _parse_yaml(text: str, name: str) -> list[YamlDocument]:
+    """Return the YAML documents in `text` that are not empty. `name` is for error messages."""
     try:
-        found = documents(text, name, boolean_words=True)
-        return [document for document in found if document.value is not None]
+        # To kubectl, unquoted words such as yes and off are booleans.
+        parsed = documents(text, name, boolean_words=True)
+        return [document for document in parsed if document.value is not None]
     except KschedxError as error:
         raise UnreadableError(error.message, error.hint) from None

@@ -1,6 +1,9 @@
-"""The parts of a delivery that a tool applies and awaits on their own: hooks, and a run's stages.
+"""Makes a separate `ApplyPlan` for each part of a deployment that runs by itself, such as a hook.
 
-An earlier run of a hook is deleted first, unless its delete policy keeps it.
+Helm and Argo CD wait for a hook, such as a migration Job, before they go on. So the hook's pods
+have to fit into the cluster as it is at that moment, and not together with all other new pods. The
+same is true of each stage of a run, such as an Argo Workflow. Such a part is called a phase. An
+earlier run of a hook is deleted first, unless its delete policy keeps it.
 """
 
 from __future__ import annotations
@@ -25,25 +28,29 @@ if TYPE_CHECKING:
     from kschedx.changes.deploy.operated.resource_change import ResourceChange
 
 _NO_HOOKS: Final = HookRules(replace(UNKNOWN, hooks=()))
+"""Rules under which no object is a hook, so that a phase applies its hooks like other objects."""
 
 
 def hook_groups(plan: ApplyPlan) -> Iterator[list[Hook]]:
-    """Yield the hooks that run at the same time, in the order in which the tool waits for them."""
+    """Yield each group of hooks that run at the same time, in the order in which the groups run.
+
+    A hook is left out if the finished Job of its earlier run is kept.
+    """
     for _, group in groupby(plan.manifests.hooks, key=lambda hook: hook.group):
         if hooks := [hook for hook in group if plan.earlier_run(hook) is None]:
             yield hooks
 
 
 def phase_of_hooks(hooks: Sequence[Hook], plan: ApplyPlan, start: Snapshot) -> ApplyPlan:
-    """Return the writes of a group of hooks that begins in the cluster `start`."""
-    earlier = (start.get(type(hook.item), key_of(hook.item)) for hook in hooks)
-    start = delete_objects(start, [item for item in earlier if item is not None])
+    """Return the plan for one group of the hooks of `plan`, which begins in the cluster `start`."""
+    earlier_runs = (start.get(type(hook.item), key_of(hook.item)) for hook in hooks)
+    start = delete_objects(start, [item for item in earlier_runs if item is not None])
     sync = Sync(start, _manifests_of_hooks(plan.manifests, hooks), plan.sync.release)
     return ApplyPlan(start, sync.manifests, sync, targets(sync))
 
 
 def phase_of_stage(stage: ResourceChange, plan: ApplyPlan, start: Snapshot) -> ApplyPlan:
-    """Return the pods of one stage of a run, such as a Workflow, as a delivery."""
+    """Return the plan that creates only the pods of one stage, in the cluster `start`."""
     assert stage.target is not None
     sync = Sync(start, Manifests(Snapshot()), plan.sync.release)
     return ApplyPlan(start, sync.manifests, sync, (stage.target,), resources=(stage,))
@@ -55,18 +62,17 @@ def _manifests_of_hooks(manifests: Manifests, hooks: Sequence[Hook]) -> Manifest
     Every hook that creates no pods counts as such an object. An example is a PersistentVolumeClaim
     that is marked as a hook.
     """
-    objects: dict[type[Object], dict[str, Object]] = {
-        kind: {key: item for key, item in items.items() if manifests.hook_rules.events(item)}
-        for kind, items in manifests.objects.objects.items()
-        if kind not in WITH_PODS
-    }
+    hook_events = manifests.hook_rules.events  # empty for an object that is not a hook
+    objects: dict[type[Object], dict[str, Object]] = {}
+    for kind, items in manifests.objects.objects.items():
+        if kind not in WITH_PODS:
+            objects[kind] = {key: item for key, item in items.items() if hook_events(item)}
     for hook in hooks:
         objects.setdefault(type(hook.item), {})[key_of(hook.item)] = hook.item
     names = (ObjectName.of(item).parts for items in objects.values() for item in items.values())
+    documents = {name: manifests.documents[name] for name in names if name in manifests.documents}
     return Manifests(
         Snapshot(objects, sources=manifests.written.sources),
         hook_rules=_NO_HOOKS,
-        documents={
-            name: manifests.documents[name] for name in names if name in manifests.documents
-        },
+        documents=documents,
     )

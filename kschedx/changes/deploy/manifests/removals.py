@@ -1,10 +1,18 @@
-"""The fields and objects of which it is not known whether a change of manifests removes them."""
+"""Finds the fields and objects that a change of manifests may or may not remove from the cluster.
 
-from collections.abc import Sequence
+Whether something that the new manifests lack is removed depends on what was applied last, and on
+the deploy tool, which the input does not always show. kschedx then plans the change twice: once
+with all such things kept, and once with all removed. The differences become rows of the answer,
+which tell the user which option settles the question. The "base" is the set of manifests that was
+applied last, given with --base.
+"""
+
+from collections.abc import Iterator, Sequence
 
 from kschedx.base.record import Record
 from kschedx.base.words import join_names
-from kschedx.changes.deploy.manifests.plan import ApplyPlan, ManifestChange, plan_apply
+from kschedx.changes.deploy.manifests.plan import ApplyPlan, ManifestChange
+from kschedx.changes.deploy.manifests.planning import plan_apply
 from kschedx.changes.deploy.target import Target
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.references import ObjectName
@@ -33,62 +41,94 @@ def find_unknown_removals(keeping: ApplyPlan, change: ManifestChange) -> Unknown
     if _knows_removals(keeping, change):
         return None
     removing = plan_apply(change, keeping.before, keeping.sync.release, assume_removal=True)
-    pairs = zip(keeping.targets, removing.targets, strict=False)
-    changed = [str(one.shown) for one, other in pairs if _differ_in_fields(one, other)]
-    uncertain = [ObjectName.of(item) for item in removing.pruned if item not in keeping.pruned]
-    known_unread = {write.name for write in keeping.pruned_unread}
-    uncertain += (write.name for write in removing.pruned_unread if write.name not in known_unread)
-    rows = []
-    if changed and not uncertain and keeping.before.assumed_nodes:  # the base shows all else
+    target_pairs = zip(keeping.targets, removing.targets, strict=False)
+    may_lose_fields = [
+        str(if_kept.shown)
+        for if_kept, if_removed in target_pairs
+        if _differ_in_fields(if_kept, if_removed)
+    ]
+    may_be_deleted = [ObjectName.of(item) for item in removing.pruned if item not in keeping.pruned]
+    surely_deleted = {write.name for write in keeping.pruned_unread}
+    may_be_deleted += (
+        write.name for write in removing.pruned_unread if write.name not in surely_deleted
+    )
+
+    # In the cluster that `check --no-cluster` invents, the base shows all but Helm's apply method.
+    if may_lose_fields and not may_be_deleted and keeping.before.assumed_nodes:
         doubt = (
             "Helm 4 installs server-side, and Helm 3 does not: add --server-side or --client-side"
         )
         conditions = "with a server-side apply", "with a client-side apply"
         return UnknownRemovals(removing, [Row(Label.UNSURE, doubt)], conditions)
-    if changed:
-        proof = "a new snapshot or the live cluster" if change.base else "--base"
-        if change.base and change.server_side is None:
-            proof = "--server-side, --client-side or a new snapshot"
-        doubt = f"which fields of {join_names(changed)} were applied last, and how"
-        rows.append(Row(Label.UNSURE, f"{doubt}: use {proof}"))
-    pruned = list[str]()
-    by_option = dict[str, list[str]]()
-    for name in uncertain:
-        if option := keeping.application_option(name, *ARGO_CD.keep):
-            by_option.setdefault(option.word, []).append(str(name))
-        else:
-            pruned.append(str(name))
-    for word, names in by_option.items():
-        doubt = (
-            f"whether Argo CD deletes {join_names(names)}: it reads {word} on an Application only "
-            "since 3.4, and only once that has reached the cluster. An annotation on the object "
-            "does not need 3.4"
-        )
-        rows.append(Row(Label.UNSURE, doubt))
-    if pruned:
-        doubt = (
-            f"whether {keeping.release.deploy_tool.name} deletes {join_names(pruned)}, "
-            "which the manifests no longer have"
-        )
-        options = f"{'' if change.base else '--base, '}--prune or --no-prune"
-        rows.append(Row(Label.UNSURE, f"{doubt}: use {options}"))
+    rows = []
+    if may_lose_fields:
+        rows.append(_row_on_fields(may_lose_fields, change))
+    rows.extend(_rows_on_deletions(may_be_deleted, keeping, change))
     return UnknownRemovals(removing, rows) if rows else None
 
 
-def _knows_removals(plan: ApplyPlan, change: ManifestChange) -> bool:
-    """Return whether an assumed cluster leaves no doubt, so that no second plan is needed."""
-    last = change.base.documents.keys() if change.base else set()
-    stored = (target.before for target in plan.targets if target.before)
-    by_helm = any(plan.tool_of(each).keeps_releases for each in stored)
-    return (
-        bool(plan.before.assumed_nodes)
-        and last <= change.manifests.documents.keys()
-        and not by_helm
+def _row_on_fields(workloads: Sequence[str], change: ManifestChange) -> Row:
+    """Return the row for the workloads that may lose fields, with the input that would tell."""
+    if not change.base:
+        needed_input = "--base"
+    elif change.server_side is None:
+        needed_input = "--server-side, --client-side or a new snapshot"
+    else:
+        needed_input = "a new snapshot or the live cluster"
+    return Row(
+        Label.UNSURE,
+        f"which fields of {join_names(workloads)} were applied last, and how: use {needed_input}",
     )
 
 
-def _differ_in_fields(one: Target, other: Target) -> bool:
-    """Return whether two results of an apply differ, and not because an autoscaler is deleted."""
-    if one.scaling and other.scaling and one.scaling.applied == other.scaling.applied:
-        return one != other and one.scaling.why_off == other.scaling.why_off
-    return one != other
+def _rows_on_deletions(
+    names: Sequence[ObjectName], keeping: ApplyPlan, change: ManifestChange
+) -> Iterator[Row]:
+    """Yield the rows for the objects that the tool may or may not delete."""
+    # An option such as Prune=false on an Argo CD Application may protect an object.
+    protected_by_option: dict[str, list[str]] = {}
+    unprotected: list[str] = []
+    for name in names:
+        if option := keeping.application_option(name, *ARGO_CD.keep):
+            protected_by_option.setdefault(option.word, []).append(str(name))
+        else:
+            unprotected.append(str(name))
+    for word, protected in protected_by_option.items():
+        yield Row(
+            Label.UNSURE,
+            f"whether Argo CD deletes {join_names(protected)}: it reads {word} on an Application "
+            "only since 3.4, and only once that has reached the cluster. An annotation on the "
+            "object does not need 3.4",
+        )
+    if unprotected:
+        options = "--prune or --no-prune" if change.base else "--base, --prune or --no-prune"
+        yield Row(
+            Label.UNSURE,
+            f"whether {keeping.release.deploy_tool.name} deletes {join_names(unprotected)}, "
+            f"which the manifests no longer have: use {options}",
+        )
+
+
+def _knows_removals(plan: ApplyPlan, change: ManifestChange) -> bool:
+    """Return whether no removal can be uncertain, so that the second plan is not needed.
+
+    That is so in the cluster that `check --no-cluster` invents, if the change drops no object of
+    the base, and if the tool is not Helm, whose apply method depends on its version.
+    """
+    base_keys = change.base.documents.keys() if change.base else set()
+    stored = (target.before for target in plan.targets if target.before)
+    is_deployed_by_helm = any(plan.tool_of(item).keeps_releases for item in stored)
+    return (
+        bool(plan.before.assumed_nodes)
+        and base_keys <= change.manifests.documents.keys()
+        and not is_deployed_by_helm
+    )
+
+
+def _differ_in_fields(if_kept: Target, if_removed: Target) -> bool:
+    """Return whether a workload differs between the plans, other than by losing its autoscaler."""
+    if if_kept.scaling and if_removed.scaling:
+        has_same_replicas = if_kept.scaling.applied == if_removed.scaling.applied
+        if has_same_replicas and if_kept.scaling.why_off != if_removed.scaling.why_off:
+            return False
+    return if_kept != if_removed

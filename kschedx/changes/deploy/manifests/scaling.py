@@ -1,7 +1,9 @@
-"""The replicas of a workload that a HorizontalPodAutoscaler or KEDA scales, through an apply.
+"""Works out how many replicas an autoscaled workload has during and after an apply.
 
-An apply may overwrite the autoscaler's number. The load is taken to stay as it is, so the
-autoscaler returns to that number, within its new limits.
+A manifest with `replicas: 2` overwrites the 10 that a HorizontalPodAutoscaler or KEDA has set, so
+the workload drops to 2 until the autoscaler reacts. The load is taken to stay as it is, so the
+autoscaler then returns to 10, within its new limits. `Scalers.scaling` computes these three numbers
+for a workload.
 
 Upstream: pkg/controller/podautoscaler/horizontal.go (v1.35.4); KEDA's
 pkg/scaling/executor/scale_scaledobjects.go.
@@ -28,9 +30,10 @@ from kschedx.model.snapshot.snapshot import Snapshot, Source, key_of
 
 
 class ReplicasReset(RiskFacts):
-    """How an apply comes to overwrite the autoscaler's number."""
+    """The facts on why an apply overwrites an autoscaler's replicas, from which a fix is chosen."""
 
     item: Object
+    """The workload as the cluster has it."""
     stated: object
     """The replicas in the manifest; None if it has none."""
     is_server_side: bool
@@ -42,18 +45,26 @@ class Scaling(Record):
     """The replicas of an autoscaled workload before an apply, right after it, and in the end."""
 
     limits: ReplicaRange
+    """The autoscaler, with its minimum and maximum."""
     now: int
+    """The replicas before the apply; 0 for a new workload."""
     applied: int
+    """The replicas right after the apply."""
     final: int
+    """The replicas once the autoscaler has reacted."""
     why_off: str = ""
     """A clause that says why the autoscaler does nothing after the apply; empty if it works."""
     cause: str = ""
-    """A clause on the apply that lowers the number; may be empty."""
+    """A clause that says why the apply lowers the replicas; may be empty."""
     reset: ReplicasReset | None = None
+    """The facts behind `cause`; None if there is no drop, or if the autoscaler is off."""
 
     @property
     def dip(self) -> int | None:
-        """The number right after the apply, if it is lower than before and than in the end."""
+        """The replicas right after the apply, if they are fewer than before and at the end.
+
+        None if the replicas do not dip.
+        """
         return self.applied if self.applied < min(self.now, self.final) else None
 
     @property
@@ -64,7 +75,7 @@ class Scaling(Record):
     @property
     def is_idle(self) -> bool:
         """Whether the workload has no pods until its autoscaler finds work for them."""
-        return self.now == self.applied == 0 < self.final
+        return self.now == 0 and self.applied == 0 and self.final > 0
 
     def drop(self, name: ObjectName) -> str:
         """Return the clause that says how far the replicas drop."""
@@ -78,7 +89,7 @@ class Scaling(Record):
         return f"{self.limits.scaler} then has to scale it up again"
 
     def tested_with(self, subject: str) -> str:
-        """Return the clause that says why the tested number is not the applied one."""
+        """Return a clause on why the workload `subject` is tested with `final`, not `applied`."""
         replicas = format_count(self.final, "replica")
         scaler = self.limits.scaler
         if self.is_idle:
@@ -88,94 +99,126 @@ class Scaling(Record):
 
 
 class Scalers(Record, dict=True):
-    """The autoscalers of the cluster and of the manifests."""
+    """Finds the autoscaler of each workload, among those of the cluster and of the manifests."""
 
     sync: Sync
+    """The apply: the manifests, the cluster that they are written to, and what is pruned."""
 
     @cached_property
-    def _written(self) -> tuple[ReplicaRange, ...]:
+    def _written_scalers(self) -> tuple[ReplicaRange, ...]:
+        """The autoscalers in the manifests."""
         return self.sync.manifests.replica_ranges
 
     @cached_property
-    def _deleted(self) -> set[tuple[str, str]]:
+    def _deleted_keys(self) -> set[tuple[str, str]]:
+        """The keys of the autoscalers that the change deletes."""
         scalers = (item for item in self.sync.pruned if isinstance(item, HorizontalPodAutoscaler))
         return {ReplicaRange.of(item).key for item in scalers}
 
     @cached_property
-    def _by_workload(self) -> Mapping[tuple[str, str, str], ReplicaRange]:
-        """The autoscaler of each workload. That of the manifests wins, and a deleted one loses."""
-        rewritten = {limits.key for limits in self._written}
-        stored = (each for _, each in stored_scalers(self.sync.stored))
-        kept = (limits for limits in stored if limits.key not in rewritten)
-        ranges = (*sorted(kept, key=lambda r: r.key not in self._deleted), *self._written)
-        return {(limits.kind, limits.namespace, limits.name): limits for limits in ranges}
+    def _scaler_by_workload(self) -> Mapping[tuple[str, str, str], ReplicaRange]:
+        """The autoscaler of each workload, by the workload's kind, namespace and name."""
+        written_keys = {limits.key for limits in self._written_scalers}
+        stored = [
+            limits
+            for _, limits in stored_scalers(self.sync.stored)
+            if limits.key not in written_keys
+        ]
+        # If a workload has several, the last one wins. First come those that the change deletes,
+        # then the others in the cluster, and then those in the manifests.
+        stored.sort(key=lambda limits: limits.key not in self._deleted_keys)
+        return {
+            (limits.kind, limits.namespace, limits.name): limits
+            for limits in (*stored, *self._written_scalers)
+        }
 
     def stored_workloads(self) -> Iterator[tuple[Scalable, Source | None]]:
-        """Yield the stored workloads that the manifests' autoscalers name, with their places."""
-        for limits, kind in product(self._written, WORKLOADS):
+        """Yield each workload in the cluster that an autoscaler in the manifests scales.
+
+        It comes with the file and line of that autoscaler.
+        """
+        for limits, kind in product(self._written_scalers, WORKLOADS):
             item = self.sync.stored.get(kind, f"{limits.namespace}/{limits.name}")
             if (
                 isinstance(item, Scalable)
-                and self._of(item) is limits
+                and self._scaler_of(item) is limits
                 and item not in self.sync.pruned
             ):
                 yield item, limits.source
 
-    def _of(self, item: Scalable) -> ReplicaRange | None:
-        return self._by_workload.get((item.kind.partition(".")[0], item.namespace, item.name))
+    def _scaler_of(self, item: Scalable) -> ReplicaRange | None:
+        return self._scaler_by_workload.get(
+            (item.kind.partition(".")[0], item.namespace, item.name)
+        )
 
     def scaling(self, item: Scalable, before: Object | None) -> Scaling | None:
-        """Return what becomes of the replicas of an applied workload; None if nothing scales it."""
-        limits = self._of(item)
+        """Return what becomes of the replicas of a workload; None if it has no autoscaler.
+
+        `item` is the workload after the apply, and `before` its version in the cluster, if any.
+        """
+        limits = self._scaler_of(item)
         if limits is None:
             return None
         now = replicas_of(before) if before else 0
         applied = item.replicas
-        if before is not None and self._survives_removal(before):
+        if before is not None and self._keeps_replicas_without_field(before):
             applied = now
-        if self.sync.stored.assumed_nodes and _stated(item, self.sync.manifests.written):
-            now = min(now, max(applied, limits.minimum))  # the base's number shows no load
+        # In the cluster that `check --no-cluster` invents, `now` comes from the old manifest. It
+        # says nothing about the load, so the autoscaler has no reason to return to it.
+        if self.sync.stored.assumed_nodes and _replicas_in_manifest(
+            item, self.sync.manifests.written
+        ):
+            now = min(now, max(applied, limits.minimum))
         if why_off := self._why_off(limits, applied):
             return Scaling(limits, now, applied, applied, why_off)
+
         lowest = limits.minimum
         if before is None or templates_of(before) != templates_of(item):
             lowest = max(lowest, 1)  # pods of a new template must be able to start
         elif not now and not applied and not limits.source:
-            lowest = 0  # KEDA's HPA never has a minimum of 0
+            # The limits are those of an HPA in the cluster. KEDA never gives its HPA a minimum
+            # of 0, even if it scales the workload to 0.
+            lowest = 0
         highest = max(limits.maximum, limits.minimum) if limits.scales_out else limits.minimum
         final = min(max(now, applied, lowest), highest)
         if before is None or applied >= now:
             return Scaling(limits, now, applied, final)
-        return Scaling(limits, now, applied, final, "", *self._cause_of_drop(before))
+        cause, reset = self._cause_of_drop(before)
+        return Scaling(limits, now, applied, final, cause=cause, reset=reset)
 
     def _why_off(self, limits: ReplicaRange, applied: int) -> str:
-        if limits.key in self._deleted:
+        """Return why the autoscaler leaves the `applied` replicas alone; empty if it works."""
+        if limits.key in self._deleted_keys:
             return f"the change deletes {limits.scaler}"
         if limits.paused:
             return f"{limits.scaler} is paused"
         if not limits.scales_out and applied >= limits.minimum:
             return f"{limits.scaler} does not scale out"
-        return "" if applied or limits.starts_from_zero else f"0 turns {limits.scaler} off"
+        if not applied and not limits.starts_from_zero:
+            return f"0 turns {limits.scaler} off"
+        return ""
 
-    def _survives_removal(self, before: Object) -> bool:
-        """Return whether a server-side apply without `replicas` keeps the autoscaler's number.
+    def _keeps_replicas_without_field(self, before: Object) -> bool:
+        """Return whether the autoscaler's replicas stay if a server-side apply drops `replicas`.
 
-        This is for snapshots without field owners. If the number is not the base's, the
-        autoscaler has set it and owns the field.
+        This is a guess for snapshots that do not show the owners of fields. If the stored number is
+        not that of the last manifest, the autoscaler has set it, and so owns the field.
         """
         owners = self.sync.owners(before)
-        if not owners.server_side or owners.own is not None:
+        shows_owned_fields = owners.own is not None
+        if not owners.server_side or shows_owned_fields:
             return False
-        last = _stated(before, self.sync.last)
-        return _stated(before, self.sync.manifests.written) is None and last != replicas_of(before)
+        in_last_manifest = _replicas_in_manifest(before, self.sync.last)
+        in_new_manifest = _replicas_in_manifest(before, self.sync.manifests.written)
+        return in_new_manifest is None and in_last_manifest != replicas_of(before)
 
     def _cause_of_drop(self, before: Object) -> tuple[str, ReplicasReset]:
-        """Return the cause of a drop, as a clause and as facts."""
+        """Return why the apply lowers the replicas, as a clause for the user and as facts."""
         owners = self.sync.owners(before)
         tool = owners.deploy_tool
         # Helm compares with its last release, and the others with an annotation.
         has_annotation = not tool.keeps_releases and not owners.server_side
-        stated = _stated(before, self.sync.manifests.written)
+        stated = _replicas_in_manifest(before, self.sync.manifests.written)
         reset = ReplicasReset(before, stated, bool(owners.server_side), has_annotation)
         if stated is None:
             apply = "an apply" if owners.server_side else "a client-side apply"
@@ -190,7 +233,7 @@ def stored_scalers(cluster: Snapshot) -> Iterator[tuple[HorizontalPodAutoscaler,
         yield item, ReplicaRange.of(item)
 
 
-def _stated(item: Object, manifests: Snapshot) -> object:
-    """Return `replicas` as the workload's manifest has it; None if it does not."""
+def _replicas_in_manifest(item: Object, manifests: Snapshot) -> object:
+    """Return `spec.replicas` of the workload's manifest; None if there is no such value."""
     manifest = manifests.get(type(item), key_of(item))
     return None if manifest is None else value_at(manifests.original(manifest), "spec.replicas")
