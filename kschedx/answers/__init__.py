@@ -1,4 +1,8 @@
 """The functions that compute the result of each CLI command.
 
-Code belongs here if it combines the lower packages into the report of a command.
+`kschedx/cli` parses the options and prints the output. In between, it calls a function of this
+folder, which combines the lower packages into a report: the data from which every output format is
+rendered. Most files are named after their command.
+
+Open `why.py` first. `setup.py` chooses the scheduler and the versions that the commands work with.
 """

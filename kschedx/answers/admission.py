@@ -1,4 +1,10 @@
-"""The part of `why` and `preempt` that explains what waits for Kueue."""
+"""Explains, for `why` and `preempt`, why a job waits for Kueue to admit it.
+
+Kueue keeps a Job suspended, or its pods gated, until a queue has quota for it, so the scheduler
+cannot say why the job waits. This module finds such jobs, groups those with the same cause, and
+adds an explanation of each group to the report. A `Queued` is one job that Kueue admits as a whole,
+with its pods and its Workload, which is Kueue's object that asks for the quota.
+"""
 
 from __future__ import annotations
 
@@ -57,7 +63,7 @@ from kschedx.output.reports.why import WhyReport
 from kschedx.replay.autoscalers.factory import autoscaler_of
 from kschedx.replay.kueue.results import AdmissionState, KueueGap, QueueObstacle
 
-_FACTS_OF_ONE_WORKLOAD: Final = (
+_PER_WORKLOAD_FIELDS: Final = (
     "flavor",
     "missing",
     "needed",
@@ -66,7 +72,8 @@ _FACTS_OF_ONE_WORKLOAD: Final = (
     "remedy",
     "setting",
 )
-_NAME_THEIR_QUEUE: Final = (
+"""The fields of a diagnosis in which workloads may differ and still share an explanation."""
+_CODES_THAT_NAME_QUEUE: Final = (
     "admitted",
     "resource-not-covered",
     "larger-than-quota",
@@ -76,10 +83,12 @@ _NAME_THEIR_QUEUE: Final = (
 )
 """The codes of the diagnoses whose reason names the ClusterQueue."""
 
-_TOPOLOGY: Final = (KueueGap.TOPOLOGY, KueueGap.TOPOLOGY_REQUEST)
+_TOPOLOGY_GAPS: Final = (KueueGap.TOPOLOGY, KueueGap.TOPOLOGY_REQUEST)
+"""The marks of a Workload that uses topology-aware scheduling, which kschedx does not model."""
 
 
 _MAX_HOLDERS: Final = 20
+"""The most workloads that an explanation lists as holding the quota which a job lacks."""
 
 
 class Admissions:
@@ -87,80 +96,112 @@ class Admissions:
 
     def __init__(self, replays: AllReplays) -> None:
         self._replays = replays
-        self.kueue = replays.kueue = replays.kueue or _with_planned_workloads(replays.snapshot)
+        # Kueue is replayed once for a snapshot, so the view is kept in `replays`.
+        replays.kueue = replays.kueue or _view_with_planned_workloads(replays.snapshot)
+        self.kueue = replays.kueue
 
     def of(self, target: Object | ResourcePods) -> list[Queued]:
-        """Return what Kueue admits for a pod, a workload or a custom resource."""
+        """Return the jobs of Kueue that a pod, a workload or a custom resource belongs to."""
         if isinstance(target, ResourcePods):
-            itself = Owner(target.owner.kind, target.namespace, target.owner.name)
-            owners = [itself, *map(Owner.of, target.pods)]
+            resource = Owner(target.owner.kind, target.namespace, target.owner.name)
+            owners = [resource, *map(Owner.of, target.pods)]
         else:
-            suspends = integration_of(target.kind_name).suspends
-            parent = owner_of(target.metadata) if suspends else None
-            owners = [Owner.of(target), *filter(None, [parent])]
+            # The Workload of a suspended Job may belong to the Job's controller, such as a JobSet.
+            is_suspended_kind = integration_of(target.kind_name).suspends
+            controller = owner_of(target.metadata) if is_suspended_kind else None
+            owners = [Owner.of(target)]
+            if controller:
+                owners.append(controller)
         by_owner = self.kueue.index.by_owner
-        found = by_owner.get(owners[0]) or [q for owner in owners for q in by_owner.get(owner, ())]
-        return list({id(each): each for each in found if self._can_explain(each)}.values())
+        jobs = by_owner.get(owners[0])
+        if not jobs:
+            jobs = [job for owner in owners for job in by_owner.get(owner, ())]
+        distinct_jobs = {id(job): job for job in jobs if self._can_explain(job)}
+        return list(distinct_jobs.values())
 
     def named(self, target: str, namespace: str | None) -> list[Queued]:
-        """Find a Workload, or those of an owner such as "rayjob/x". Return [] for other kinds.
+        """Return the jobs that `target` names, as "KIND/NAME" or "KIND/NAMESPACE/NAME".
 
-        Raises KschedxError unless exactly one object has the name.
+        The kind is Workload, or that of a Workload's owner, as in "rayjob/x". The result is empty
+        if `target` names something else. Raises KschedxError if the name is ambiguous, or if the
+        kind can only mean a job of Kueue and none has the name.
         """
         snapshot = self.kueue.snapshot
         index = self.kueue.index
-        word, *names = target.split("/")
-        if len(names) not in (1, 2) or not all(names):
+        kind_word, *path = target.split("/")
+        if len(path) not in (1, 2) or not all(path):
             return []
-        name = names[-1]
-        namespace = names[0] if names[1:] else namespace
+        name = path[-1]
+        if len(path) > 1:
+            namespace = path[0]
         kind = kind_meant(snapshot, target, namespace)
         if kind is not None and kind.type is KueueWorkload:
-            found = find_named(snapshot, kind, name, namespace, noun=kind.kind)
-            return [index.by_key[f"{found.namespace}/{name}"]]
-        word = word.lower().partition(".")[0].removesuffix("s")
-        of_kind = [o for o in index.by_owner if o.kind.lower().partition(".")[0] == word]
-        owners = [o for o in of_kind if o.name == name and namespace in (None, o.namespace)]
-        owners = [o for o in owners if o.namespace == snapshot.context_namespace] or owners
+            workload = find_named(snapshot, kind, name, namespace, noun=kind.kind)
+            return [index.by_key[f"{workload.namespace}/{name}"]]
+
+        # The user may write the plural and the API group, as in "rayjobs.ray.io".
+        kind_word = kind_word.lower().partition(".")[0].removesuffix("s")
+        owners_of_kind = [
+            owner for owner in index.by_owner if owner.kind.lower().partition(".")[0] == kind_word
+        ]
+        owners = [
+            owner
+            for owner in owners_of_kind
+            if owner.name == name and namespace in (None, owner.namespace)
+        ]
+        in_context_namespace = [
+            owner for owner in owners if owner.namespace == snapshot.context_namespace
+        ]
+        owners = in_context_namespace or owners
         if len(owners) > 1:
             problem = f"{len(owners)} {owners[0].kind}s are named {name}"
             raise KschedxError(
                 "ambiguous-workload", problem, hint=f"choose one: -n {owners[0].namespace}"
             )
-        if not owners and kind is None and of_kind:
-            others = join_names([f"{word}/{o.namespace}/{o.name}" for o in of_kind])
-            hint = f"these have one: {others}"
+        if not owners and kind is None and owners_of_kind:
+            alternatives = join_names(
+                [f"{kind_word}/{owner.namespace}/{owner.name}" for owner in owners_of_kind]
+            )
+            hint = f"these have one: {alternatives}"
             raise KschedxError(
                 "no-such-workload", f"no Workload of Kueue belongs to {target}", hint=hint
             )
         return index.by_owner[owners[0]] if owners else []
 
     def waiting(self, namespace: str | None, selector: Selector) -> list[Queued]:
+        """Return the jobs that wait for Kueue and match `selector`. None means all namespaces."""
         index = self.kueue.index
-        return [
-            each
-            for each in (*index.by_key.values(), *index.without_workload)
-            if namespace in (None, each.owner.namespace) and self._can_explain(each)
-            if each.is_not_resumed
-            or not (each.is_admitted or (each.workload and each.workload.finished))
-            if selector.empty or selector.matches(each.metadata.labels)
-        ]
+        waiting_jobs = []
+        for job in (*index.by_key.values(), *index.without_workload):
+            if namespace not in (None, job.owner.namespace) or not self._can_explain(job):
+                continue
+            # An admitted job still waits if Kueue has not yet unsuspended it or ungated its pods.
+            waits = job.is_not_resumed or not (job.is_admitted or _is_finished(job))
+            if waits and (selector.empty or selector.matches(job.metadata.labels)):
+                waiting_jobs.append(job)
+        return waiting_jobs
 
     def _can_explain(self, queued: Queued) -> bool:
-        """Return False for gated pods whose Workloads were not read: they keep their own answer."""
-        return bool(queued.workload) or not queued.pods or self._read
+        """Return False for gated pods if Kueue's Workloads were not read.
+
+        Those pods are explained like any other pod with a scheduling gate.
+        """
+        return bool(queued.workload) or not queued.pods or self._were_workloads_read
 
     @cached_property
-    def _read(self) -> bool:
+    def _were_workloads_read(self) -> bool:
         return workloads_read(self.kueue.snapshot)
 
     def add_overview(self, report: WhyReport, waiting: Sequence[Queued]) -> WhyReport:
-        """Add one explanation for each cause. It checks no nodes, and searches for no fixes."""
+        """Return the report with one explanation for each cause for which the jobs wait.
+
+        An overview covers many jobs, so this checks no nodes and searches for no fixes.
+        """
         self.kueue.quick = True
-        groups = _by_cause(AdmissionEvidence(each, self.kueue) for each in waiting)
-        admissions = tuple(map(self._with_leads, groups))
+        groups = _group_by_cause(AdmissionEvidence(job, self.kueue) for job in waiting)
+        admissions = tuple(map(self._explain_group_with_leads, groups))
         self.kueue.quick = False
-        return replace(report, admissions=admissions, gated=_gated(waiting))
+        return replace(report, admissions=admissions, gated=_gated_pod_keys(waiting))
 
     def add_answer(
         self,
@@ -171,81 +212,112 @@ class Admissions:
         all_fixes: bool = False,
         pod: Pod | None = None,
     ) -> WhyReport:
-        """Add the full explanation for a named object, unless Kueue has no part in its state."""
-        running = [each for each in queued if not (each.workload and each.workload.finished)]
-        groups = _by_cause(self._evidence(each, pod) for each in running or queued[:1])
-        groups = [group for group in groups if not isinstance(group[0][1], Admitted)] or (
-            groups if report.names_queued and not report.explanations else []
-        )
+        """Return the report with a full explanation for the object that the user has named.
+
+        `queued` holds the object's jobs, and `pod` is set if the object is a pod. Only the first
+        cause is checked against the nodes and gets fixes. The report is returned unchanged if
+        Kueue has no part in the object's state.
+        """
+        unfinished = [job for job in queued if not _is_finished(job)]
+        jobs = unfinished or queued[:1]
+        all_groups = _group_by_cause(self._collect_evidence(job, pod) for job in jobs)
+        groups = [group for group in all_groups if not isinstance(_diagnosis_of(group), Admitted)]
+        if not groups and report.names_queued and not report.explanations:
+            # The user asked about the job itself, and "it is admitted" is all there is to say.
+            groups = all_groups
         if not groups:
             return report
-        (evidence, _), *alike = groups[0]
-        evidence = replace(evidence, nodes=self._nodes)
+
+        (evidence, _), *same_cause = groups[0]
+        evidence = replace(evidence, nodes=self._node_check)
         diagnosis = diagnose_admission(evidence)
-        first = self._with_leads([(evidence, diagnosis), *alike], pod)
+        explanation = self._explain_group_with_leads([(evidence, diagnosis), *same_cause], pod)
         owner = evidence.queued.owner
         if pod is not None or len(queued) > 1:
-            first = replace(first, subject=pod.key if pod else f"a pod of {owner}")
-        if alike:
-            more = inflect(len(alike), "1 more pod waits", f"{len(alike)} more pods wait")
-            longer = first.diagnosis.with_rows(Row(Label.WHY, f"{more} for the same reason"))
-            first = replace(first, diagnosis=longer)
+            explanation = replace(explanation, subject=pod.key if pod else f"a pod of {owner}")
+        if same_cause:
+            count = len(same_cause)
+            more_wait = inflect(count, "1 more pod waits", f"{count} more pods wait")
+            row = Row(Label.WHY, f"{more_wait} for the same reason")
+            explanation = replace(explanation, diagnosis=explanation.diagnosis.with_rows(row))
         if with_fixes and not evidence.pending and not isinstance(diagnosis, Admitted):
             from kschedx.advice.problems.admission import AdmissionProblem
 
-            fixes = advise(AdmissionProblem(evidence, diagnosis, first.diagnosis.leads))
+            fixes = advise(AdmissionProblem(evidence, diagnosis, explanation.diagnosis.leads))
             fixes = replace(fixes, shows_all=all_fixes)
-            first = replace(
-                first,
-                fixes=fixes if fixes.items or first.finding else None,
-                nodes_replayed=first.nodes_replayed
-                or bool(fixes.replays and self._nodes.cluster.nodes),
+            explanation = replace(
+                explanation,
+                fixes=fixes if fixes.items or explanation.finding else None,
+                nodes_replayed=explanation.nodes_replayed
+                or bool(fixes.replays and self._node_check.cluster.nodes),
             )
-        waiting = [each.queued for group in groups for each, _ in group if not each.pending]
-        return replace(report, admissions=(first, *map(_merge, groups[1:])), gated=_gated(waiting))
 
-    def _with_leads(
+        # A job with `pending` evidence waits for a node, and no longer for Kueue.
+        waiting = [member.queued for group in groups for member, _ in group if not member.pending]
+        admissions = (explanation, *map(_explain_group, groups[1:]))
+        return replace(report, admissions=admissions, gated=_gated_pod_keys(waiting))
+
+    def _explain_group_with_leads(
         self, group: Sequence[_Diagnosed], pod: Pod | None = None
     ) -> AdmissionExplanation:
-        """Merge a group, and add whether Kueue is at fault and what the objects report."""
-        merged = _merge(group)
-        (evidence, diagnosis) = group[0]
-        reported = merged.diagnosis
-        need = _need_of(evidence, diagnosis)
-        items = [pod, *(o for e, _ in group for o in (e.queued.item, e.queued.workload))]
-        items += [each for e, _ in group for each in e.queued.pods if each.pending]
-        known = [item for item in items if item is not None]
-        if not known or (self.kueue.quick and need is None):
-            return merged
-        cluster = self._replays.of(Pod()).cluster
-        leads = self._replays.leads_about(known, need, cluster)
-        stuck = next((lead for lead in leads if lead.outlook), None)
-        if stuck and stuck.outlook:
-            reported = replace(reported, outlook=(stuck.outlook.text,))
-        if stuck and stuck.code != "actor-unknown":
-            reported = replace(reported, reason=stuck.message, shared_reason=stuck.message)
-            reported = replace(reported, clauses=(stuck.statement,))
-            merged = replace(merged, finding=True)
-        rows = (row for lead in leads for row in lead.rows)
-        return replace(merged, diagnosis=replace(reported.with_rows(*rows), leads=leads))
+        """Explain a group of jobs with the same cause, and add the leads.
 
-    def _evidence(self, queued: Queued, pod: Pod | None) -> AdmissionEvidence:
-        pending = None
+        A lead is a fact that may be behind the diagnosis: that Kueue's controller is broken, or a
+        fault that the jobs, their Workloads or their pods report.
+        """
+        explanation = _explain_group(group)
+        evidence, diagnosis = group[0]
+        reported = explanation.diagnosis
+        need = _need_for_controller(evidence, diagnosis)
+        jobs = [member.queued for member, _ in group]
+        candidates: list[Object | None] = [pod]
+        for job in jobs:
+            candidates += [job.item, job.workload]
+        for job in jobs:
+            candidates += [job_pod for job_pod in job.pods if job_pod.pending]
+        objects = [item for item in candidates if item is not None]
+        if not objects or (self.kueue.quick and need is None):
+            return explanation
+
+        cluster = self._replays.of(Pod()).cluster
+        leads = self._replays.leads_about(objects, need, cluster)
+        # A lead that says what happens if nobody acts overrides what the diagnosis says about it.
+        decisive = next((lead for lead in leads if lead.outlook), None)
+        if decisive and decisive.outlook:
+            reported = replace(reported, outlook=(decisive.outlook.text,))
+        if decisive and decisive.code != "actor-unknown":
+            reported = replace(reported, reason=decisive.message, shared_reason=decisive.message)
+            reported = replace(reported, clauses=(decisive.statement,))
+            explanation = replace(explanation, finding=True)
+        rows = (row for lead in leads for row in lead.rows)
+        return replace(explanation, diagnosis=replace(reported.with_rows(*rows), leads=leads))
+
+    def _collect_evidence(self, queued: Queued, pod: Pod | None) -> AdmissionEvidence:
+        """Return the facts about a job, and about a pod that Kueue released but that fits no node.
+
+        If `pod` is given, the job's other pods are not considered.
+        """
+        pod_evidence = None
         if queued.is_admitted and not queued.is_not_resumed:
-            pods = (member for member in ([pod] if pod else queued.pods) if member.pending)
-            if waiting := next(
-                (p for p in pods if not p.spec.node_name and not p.terminating), None
-            ):
-                pending = self._replays.of(waiting).evidence(waiting)
-                pending = None if pending.attempt.winners or not pending.replayed else pending
-        return AdmissionEvidence(queued, self.kueue, pending=pending)
+            pods = [pod] if pod else queued.pods
+            unscheduled_pods = (
+                member
+                for member in pods
+                if member.pending and not member.spec.node_name and not member.terminating
+            )
+            if unscheduled := next(unscheduled_pods, None):
+                evidence = self._replays.of(unscheduled).evidence(unscheduled)
+                if not evidence.attempt.winners and evidence.replayed:
+                    pod_evidence = evidence
+        return AdmissionEvidence(queued, self.kueue, pending=pod_evidence)
 
     @cached_property
-    def _nodes(self) -> NodeCheck:
+    def _node_check(self) -> NodeCheck:
+        """The means to test whether a job's pods would fit the nodes, or get new ones."""
         setup = self._replays.setup
         snapshot = self._replays.snapshot
-        make = autoscaler_of(snapshot, setup.scheduler, setup.autoscaler)
-        scale_up = (lambda c: make(c).answer) if make else None
+        make_autoscaler = autoscaler_of(snapshot, setup.scheduler, setup.autoscaler)
+        scale_up = (lambda view: make_autoscaler(view).answer) if make_autoscaler else None
         cluster = self._replays.of(Pod()).cluster
         return NodeCheck(cluster, setup.scheduler_for, setup.server, scale_up)
 
@@ -253,93 +325,126 @@ class Admissions:
 _Diagnosed = tuple[AdmissionEvidence, AdmissionDiagnosis]
 
 
-def _with_planned_workloads(snapshot: Snapshot) -> KueueView:
-    """Return the view in which each Job from a manifest has the Workload that it would get."""
+def _diagnosis_of(group: Sequence[_Diagnosed]) -> AdmissionDiagnosis:
+    """Return the diagnosis of a group's first job, which stands for the whole group."""
+    _, diagnosis = group[0]
+    return diagnosis
+
+
+def _is_finished(job: Queued) -> bool:
+    return bool(job.workload and job.workload.finished)
+
+
+def _view_with_planned_workloads(snapshot: Snapshot) -> KueueView:
+    """Return Kueue's view, in which each Job from a manifest has the Workload that it would get."""
     index = QueuedIndex(snapshot)
     has_queues = any(snapshot.all(kind.type) for kind in KUEUE)
+    jobs_without_pods = [queued.item for queued in index.without_workload if not queued.pods]
+    # An object without a UID was never created in a cluster, so it comes from a manifest.
     planned = [
         planned_workload(job.kind, job.metadata, [pod_set_of(job)], snapshot)
-        for job in (each.item for each in index.without_workload if not each.pods)
+        for job in jobs_without_pods
         if has_queues and isinstance(job, Workload) and not job.metadata.uid
     ]
     return KueueView(snapshot.with_objects(planned)) if planned else KueueView(snapshot, index)
 
 
-def _need_of(evidence: AdmissionEvidence, diagnosis: AdmissionDiagnosis) -> Need | None:
-    """Return the need for Kueue's controller, which has lasted since the queue last changed."""
-    is_ignored = isinstance(diagnosis, NoWorkload) and not diagnosis.remedy
+def _need_for_controller(evidence: AdmissionEvidence, diagnosis: AdmissionDiagnosis) -> Need | None:
+    """Return the job's need for Kueue's controller to act, with how long it has waited for that.
+
+    Return None if the next step is not up to the controller, or if the controller cannot see the
+    job as it is here, because of a manifest or a what-if change.
+    """
+    is_ignored_by_kueue = isinstance(diagnosis, NoWorkload) and not diagnosis.remedy
     metadata = evidence.workload.metadata if evidence.queued.workload else evidence.queued.metadata
     is_real = metadata.uid and not evidence.snapshot.has_what_if_changes
-    if not (is_real and (diagnosis.awaits_kueue or is_ignored)):
+    if not (is_real and (diagnosis.awaits_kueue or is_ignored_by_kueue)):
         return None
+    # The wait counts from the last change in the ClusterQueue, which may be what freed the quota.
     verdicts = evidence.kueue.replay.workloads.values()
-    competitors = (
-        verdict.workload for verdict in verdicts if verdict.cluster_queue == evidence.queue.name
-    )
     times = [metadata.creation_timestamp, evidence.queue.metadata.creation_timestamp]
-    times += [
-        each.last_transition_time for workload in competitors for each in workload.status.conditions
-    ]
-    since = latest_time(evidence.snapshot).seconds(max(filter(None, times), default=None))
-    return Need(NeedKind.ADMISSION, "Kueue", waited=since and -since)
+    for verdict in verdicts:
+        if verdict.cluster_queue == evidence.queue.name:
+            conditions = verdict.workload.status.conditions
+            times += [condition.last_transition_time for condition in conditions]
+    last_change = max(filter(None, times), default=None)
+    offset = latest_time(evidence.snapshot).seconds(last_change)  # negative for a time in the past
+    return Need(NeedKind.ADMISSION, "Kueue", waited=None if offset is None else -offset)
 
 
-def _gated(waiting: Iterable[Queued]) -> frozenset[str]:
-    return frozenset(pod.key for each in waiting for pod in each.pods if pod.spec.scheduling_gates)
+def _gated_pod_keys(waiting: Iterable[Queued]) -> frozenset[str]:
+    return frozenset(pod.key for job in waiting for pod in job.pods if pod.spec.scheduling_gates)
 
 
-def _by_cause(evidences: Iterable[AdmissionEvidence]) -> list[list[_Diagnosed]]:
-    """Group workloads by their cause. Causes that do not pass come first, then the most common."""
+def _group_by_cause(evidences: Iterable[AdmissionEvidence]) -> list[list[_Diagnosed]]:
+    """Diagnose the jobs, and group them by cause. A group is in the order of the queue.
+
+    The causes that last until somebody acts come first. After that, larger groups come first.
+    """
     groups: dict[Hashable, list[_Diagnosed]] = {}
-    for evidence in sorted(evidences, key=lambda each: each.verdict.place or 0):
+    for evidence in sorted(evidences, key=lambda job: job.verdict.place or 0):
         diagnosis = diagnose_admission(evidence)
-        groups.setdefault(_shared_cause(diagnosis, evidence), []).append((evidence, diagnosis))
-    return sorted(groups.values(), key=lambda group: (not group[0][1].lasting, -len(group)))
+        groups.setdefault(_cause_key(diagnosis, evidence), []).append((evidence, diagnosis))
+    return sorted(
+        groups.values(), key=lambda group: (not _diagnosis_of(group).lasting, -len(group))
+    )
 
 
-def _shared_cause(diagnosis: AdmissionDiagnosis, evidence: AdmissionEvidence) -> Hashable:
-    """Return a value that is equal for the workloads of which one `shared_reason` is true."""
-    names = (name for name in diagnosis.__struct_fields__ if name not in _FACTS_OF_ONE_WORKLOAD)
+def _cause_key(diagnosis: AdmissionDiagnosis, evidence: AdmissionEvidence) -> Hashable:
+    """Return a key that is equal for jobs which one sentence, the `shared_reason`, can explain."""
+    names = (name for name in diagnosis.__struct_fields__ if name not in _PER_WORKLOAD_FIELDS)
     verdict = evidence.verdict
     return (
         diagnosis.code,
         *(getattr(diagnosis, name) for name in names),
-        verdict.cluster_queue if diagnosis.code in _NAME_THEIR_QUEUE else "",
+        verdict.cluster_queue if diagnosis.code in _CODES_THAT_NAME_QUEUE else "",
         evidence.namespace if diagnosis.code == "local-queue-missing" else "",
         verdict.eviction and verdict.eviction.by,
     )
 
 
-def _merge(group: Sequence[_Diagnosed]) -> AdmissionExplanation:
+def _explain_group(group: Sequence[_Diagnosed]) -> AdmissionExplanation:
+    """Return the explanation of the group's first job, with the owners and pods of all its jobs."""
+    jobs = [evidence.queued for evidence, _ in group]
     return replace(
         _explain_admission(*group[0]),
-        workloads=tuple(dict.fromkeys(str(each.queued.owner) for each, _ in group)),
-        owners=tuple(dict.fromkeys(each.queued.owner for each, _ in group)),
-        pod_count=sum(each.queued.pod_count for each, _ in group),
+        workloads=tuple(dict.fromkeys(str(job.owner) for job in jobs)),
+        owners=tuple(dict.fromkeys(job.owner for job in jobs)),
+        pod_count=sum(job.pod_count for job in jobs),
     )
 
 
 def _explain_admission(
     evidence: AdmissionEvidence, diagnosis: AdmissionDiagnosis
 ) -> AdmissionExplanation:
-    """Make the rows and collect the facts about one Workload."""
+    """Return the explanation of one job: its lines of text, and its facts for the JSON output."""
     queued = evidence.queued
     verdict = evidence.verdict
     workload = evidence.workload
     has_quota = verdict.had_quota and not evidence.waits
-    starts = not (has_quota and verdict.state is AdmissionState.ADMITTED)
-    starts &= all(part.gap not in _TOPOLOGY for part in verdict.not_checked)
-    fit = evidence.fit if starts else None
+    is_admitted = has_quota and verdict.state is AdmissionState.ADMITTED
+    uses_topology = any(part.gap in _TOPOLOGY_GAPS for part in verdict.not_checked)
+    checks_nodes = not is_admitted and not uses_topology
+    fit = evidence.fit if checks_nodes else None
+
     rows = [*diagnosis.rows(evidence)]
     outlook = diagnosis.outlook(evidence)
-    is_in_reason = isinstance(diagnosis, AdmissibleNow) and fit and fit.is_blocked
-    if starts and not is_in_reason:
+    # The rows do not repeat what the reason in the headline says.
+    is_fit_in_reason = isinstance(diagnosis, AdmissibleNow) and fit and fit.is_blocked
+    if checks_nodes and not is_fit_in_reason:
         rows += node_rows(evidence)
-    named = evidence.decisive_gap if isinstance(diagnosis, AdmissionNotChecked) else None
-    rows += (*unsure_rows(evidence, named), *status_rows(evidence))
-    held = evidence.holders(evidence.shortfalls[0]) if isinstance(diagnosis, QuotaUsed) else []
+    gap_in_reason = evidence.decisive_gap if isinstance(diagnosis, AdmissionNotChecked) else None
+    rows += (*unsure_rows(evidence, gap_in_reason), *status_rows(evidence))
+
+    holder_keys = (
+        evidence.holders(evidence.shortfalls[0]) if isinstance(diagnosis, QuotaUsed) else []
+    )
     recorded = workload.status.condition("QuotaReserved")
-    fits = False if evidence.pending else None if fit is None else fit.unplaced is None
+    fits: bool | None = None
+    if evidence.pending:
+        fits = False
+    elif fit is not None:
+        fits = fit.unplaced is None
     replayed = queued.workload is not None and verdict.obstacle is not QueueObstacle.NOT_READ
     return AdmissionExplanation(
         workloads=(str(queued.owner),),
@@ -361,8 +466,8 @@ def _explain_admission(
         cluster_queue=verdict.cluster_queue,
         has_quota=has_quota,
         place=verdict.place,
-        holders=tuple(_holder(evidence, key) for key in held[:_MAX_HOLDERS]),
-        evicts=tuple(_holder(evidence, victim.key) for victim in verdict.victims),
+        holders=tuple(_describe_holder(evidence, key) for key in holder_keys[:_MAX_HOLDERS]),
+        evicts=tuple(_describe_holder(evidence, victim.key) for victim in verdict.victims),
         fits_nodes=fits,
         nodes_replayed=fits is not None,
         replayed_with=clauses.KUEUE if replayed else "",
@@ -370,8 +475,9 @@ def _explain_admission(
     )
 
 
-def _holder(evidence: AdmissionEvidence, key: str) -> QuotaHolder:
-    other = evidence.about(key)
-    queue = other.verdict.cluster_queue
-    priority = other.workload.spec.priority
-    return QuotaHolder(str(other.queued.owner), key, queue, priority, other.queued.owner)
+def _describe_holder(evidence: AdmissionEvidence, key: str) -> QuotaHolder:
+    """Return the report's entry for the Workload whose "namespace/name" is `key`."""
+    holder = evidence.about(key)
+    queue = holder.verdict.cluster_queue
+    priority = holder.workload.spec.priority
+    return QuotaHolder(str(holder.queued.owner), key, queue, priority, holder.queued.owner)

@@ -1,4 +1,9 @@
-"""Assesses a change in a live cluster, and reads what pods use only if the change lacks room."""
+"""Assesses a change, such as a drain, and reads the pods' real usage only if it is needed.
+
+If a simulated change leaves pods without a node, it helps to know which pods request much more CPU
+or memory than they use. "Use" here means that usage, as the metrics API reports it. Reading it
+takes further requests to a live cluster, so the change is first assessed without it.
+"""
 
 from collections.abc import Callable
 
@@ -11,12 +16,13 @@ from kschedx.model.snapshot.snapshot import Snapshot
 def assess_with_use(
     assess_in: Callable[[Snapshot], ChangeResult], snapshot: Snapshot, setup: Setup
 ) -> ChangeResult:
-    """Return `assess_in(snapshot)`. If pods end without room, add their use and assess again.
+    """Return `assess_in(snapshot)`. If pods end without a node, add PodMetrics and assess again.
 
-    Only the simulation shows whose use matters, and its rows and fixes read the snapshot that it
-    began with.
+    `assess_in` simulates the change in a snapshot and judges the result. It has to run twice
+    because only the simulation shows whose usage matters, while its explanations and fixes read
+    the snapshot that it began with.
     """
-    restore_work = work_checkpoint()
+    restore_work_limit = work_checkpoint()
     result = assess_in(snapshot)
     if setup.read_metrics is None or not result.assessment.risks:
         return result
@@ -25,13 +31,15 @@ def assess_with_use(
 
     world = result.world
     waiting = [live for live in world.store.pods.values() if live.active and not live.node]
-    created = [live for live in waiting if not world.initial.has(live)]
-    concerned = created or waiting
-    if not concerned:
+    # The pods that the change has created matter more than those that were waiting before it.
+    new_waiting = [live for live in waiting if not world.initial.has(live)]
+    unplaced = new_waiting or waiting
+    if not unplaced:
         return result
-    end = evidence_of(world, concerned[0]).cluster
-    with_use = with_use_after([live.pod for live in concerned], end, snapshot, setup)
-    if with_use is snapshot:
+    final_cluster = evidence_of(world, unplaced[0]).cluster
+    with_metrics = with_use_after([live.pod for live in unplaced], final_cluster, snapshot, setup)
+    if with_metrics is snapshot:  # No metrics were added.
         return result
-    restore_work()
-    return assess_in(with_use)
+    # The first assessment is discarded, so it must not use up the work limit of the second.
+    restore_work_limit()
+    return assess_in(with_metrics)

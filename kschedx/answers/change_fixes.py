@@ -1,4 +1,8 @@
-"""The fixes of an assessed change, for every command."""
+"""Searches for fixes after a simulated change, such as a drain, has shown a risk.
+
+For example, if `kschedx drain` finds that a PodDisruptionBudget blocks an eviction, a fix may be
+one more replica. The search itself is in `kschedx.advice`.
+"""
 
 from kschedx.advice.pipeline import advise
 from kschedx.advice.problems.change_fixes import ChangeFixes
@@ -6,9 +10,13 @@ from kschedx.changes.detection.result import ChangeResult
 
 
 def fixes_of(result: ChangeResult, *, wants_all: bool) -> ChangeFixes:
-    """Search for fixes. A change without a risk does not even load the search."""
+    """Return the fixes for the risks of a change; none if the change has no risk.
+
+    `wants_all` says whether to search also for the fixes that only --details shows.
+    """
     if not result.assessment.risks:
         return ChangeFixes()
+    # The import is local, so that a change without a risk does not pay for loading the search.
     from kschedx.advice.problems.risk import RiskProblem
 
     return ChangeFixes.of(advise(RiskProblem.of_change(result, wants_all=wants_all)))

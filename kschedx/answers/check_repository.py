@@ -1,4 +1,10 @@
-"""The answer of `kschedx check` for a repository: render it, and check each of its clusters."""
+"""The answer of `kschedx check` for a repository with Helm charts or kustomizations.
+
+A repository may deploy to several clusters, such as `overlays/staging` and `overlays/prod`. This
+module renders it into one change of manifests for each cluster. The caller checks each change, and
+`RenderedRepository.report` merges the results into one report. A "root" is a folder or file from
+which rendering starts, and the "base" is the version before the change.
+"""
 
 from __future__ import annotations
 
@@ -35,46 +41,56 @@ T = TypeVar("T")
 
 
 class RepositoryQuestion(Record):
-    """What the user has asked about a repository."""
+    """The repository that the user wants checked, and the options of the command."""
 
     repository: Repository
     namespace: str
+    """The namespace of the objects that state none."""
     server: Release
+    """The version of Kubernetes to render for."""
     as_one: bool
-    """Whether the input is for one cluster, which a snapshot or --base describes."""
+    """Whether all manifests go to one cluster, because a snapshot or --base describes it."""
     given: ManifestChange
-    """The options of the change, and the manifests of --base."""
+    """The template of each cluster's change: options such as --prune, and the --base manifests."""
     destination: str | None = None
+    """The destination cluster of Argo CD or Flux that the user has chosen, if any."""
     skips_others: bool = False
+    """Whether a file that is no complete manifest is skipped, and is not an error."""
     stdin_as: str | None = None
+    """The file name under which findings in standard input are reported (--stdin-filename)."""
 
 
 class RenderedRepository:
-    """The clusters of a repository, each with its change."""
+    """A rendered repository. `changes` has the change of manifests for each of its `clusters`."""
 
     def __init__(
         self,
         question: RepositoryQuestion,
-        like: RenderedRepository | None = None,
+        earlier: RenderedRepository | None = None,
         tree: Tree | None = None,
         on_progress: OnProgress = no_progress,
     ) -> None:
-        """Render the repository, or an edited `tree` of one that was rendered `like` it before.
+        """Render the repository.
 
-        Raises KschedxError if a plain manifest is not valid, or the user has to choose a cluster.
+        To render an edited copy, pass its files as `tree`, and the rendering of the original as
+        `earlier`, whose renderer is then reused. Raises KschedxError if a plain manifest is not
+        valid, or the user has to choose a cluster.
         """
         self.question = question
         repository = question.repository
         self.renderer: Renderer = (
-            like.renderer if like else repository.renderer(question.server, question.namespace)
+            earlier.renderer
+            if earlier
+            else repository.renderer(question.server, question.namespace)
         )
         self.origins = Origins(repository, self.renderer)
         self.patcher = Patcher(self.origins, self.renderer)
-        roots = self._all_roots = repository.render(
-            self.renderer, tree or repository.tree, on_progress
-        )
+        roots = repository.render(self.renderer, tree or repository.tree, on_progress)
+        self._all_roots = roots
+        # One cluster cannot hold both `app` and `app/overlays/prod`. If the user has named `app`,
+        # its overlays are skipped.
         self._variants = variants_of_named(repository, roots) if question.as_one else []
-        self._roots = [each for each in roots if each.root not in self._variants]
+        self._roots = [rendered for rendered in roots if rendered.root not in self._variants]
         self.clusters = clusters_of(
             repository,
             self._roots,
@@ -85,30 +101,36 @@ class RenderedRepository:
         self._reader = ManifestReader(
             repository, question.namespace, skips_others=question.skips_others
         )
-        changes = [self._change(n, cluster) for n, cluster in enumerate(self.clusters)]
+        changes = [self._read_change(index, cluster) for index, cluster in enumerate(self.clusters)]
         self.changes = list(_without_notes_on_broken_files(changes))
 
-    def _change(self, number: int, cluster: ClusterBuilds) -> ManifestChange:
+    def _read_change(self, index: int, cluster: ClusterBuilds) -> ManifestChange:
+        """Return the manifests of `self.clusters[index]`, and their previous version if known."""
         question = self.question
         repository = self.question.repository
-        is_last = number == len(self.clusters) - 1
+        # Input and errors that belong to no cluster go with the last one, to be reported once.
+        is_last = index == len(self.clusters) - 1
         read = partial(self._reader.read, cluster, repository.others if is_last else ())
         manifests = read()
-        broken = tuple(self._reader.broken_values(self._roots)) if is_last else ()
+        broken_values = tuple(self._reader.broken_values(self._roots)) if is_last else ()
         if question.stdin_as:
             manifests = manifests.with_stdin_as(question.stdin_as)
-        change = replace(question.given, manifests=_with_errors(manifests, broken))
+        change = replace(question.given, manifests=_with_errors(manifests, broken_values))
         if repository.base is None:
             return change if change.base else replace(change, release=repository.release)
+
+        # With --base-ref, the previous version is rendered from a commit.
         prune = cluster.prunes if change.prune is None else change.prune
         manifests, base = self._reader.read_change(cluster, manifests)
-        surroundings = UnchangedBuilds(cluster, self.renderer, manifests, base)
-        if not question.as_one and (around := surroundings.items()):
-            manifests, base = self._reader.read_change(cluster, read(around), around)
+        # Only the parts that the change touches were read. Without a snapshot, add the objects of
+        # the other parts on which the change depends, such as a ResourceQuota.
+        unchanged_builds = UnchangedBuilds(cluster, self.renderer, manifests, base)
+        if not question.as_one and (dependencies := unchanged_builds.items()):
+            manifests, base = self._reader.read_change(cluster, read(dependencies), dependencies)
         if is_last:
             unread = unaccounted_files(repository, self._all_roots, self.renderer)
             manifests = replace(manifests, unread=(*manifests.unread, *unread))
-            manifests = _with_errors(manifests, broken)
+            manifests = _with_errors(manifests, broken_values)
         return replace(change, manifests=manifests, base=base, prune=prune, is_since_commit=True)
 
     def is_undeployed(self, cluster: ClusterBuilds, finding: Finding) -> bool:
@@ -125,17 +147,21 @@ class RenderedRepository:
         return [change.manifests for change in self.changes]
 
     def report(self, reports: Sequence[CheckReport]) -> CheckReport:
-        """Return one report, whose findings point at the lines that a person would edit."""
+        """Merge the reports of the clusters, given in the order of `clusters`, into one.
+
+        Its findings point at the source lines that a person would edit, not at rendered output.
+        """
         findings = [finding for report in reports for finding in report.findings]
         places = FindingPlaces(self.origins, self.patcher, findings)
-        placed = [
-            replace(report, findings=tuple(places.placed(f, cluster) for f in report.findings))
-            for report, cluster in zip(reports, self.clusters, strict=True)
-        ]
+        placed = []
+        for report, cluster in zip(reports, self.clusters, strict=True):
+            with_places = tuple(places.placed(finding, cluster) for finding in report.findings)
+            placed.append(replace(report, findings=with_places))
         repository = self.question.repository
-        simulated = sum(bool(report.checked) for report in reports)
-        coverage = Coverage.of(parts_of(repository, self._all_roots, self.clusters), simulated or 1)
-        report = replace(_merged(placed, self.clusters), coverage=coverage)
+        checked_cluster_count = sum(bool(report.checked) for report in reports)
+        parts = parts_of(repository, self._all_roots, self.clusters)
+        coverage = Coverage.of(parts, checked_cluster_count or 1)
+        report = replace(_merge_reports(placed, self.clusters), coverage=coverage)
         if names := join_names(list(map(repository.shown, repository.unlisted))):
             note = f"skipped files that the kustomization beside them does not list: {names}"
             report = replace(report, skipped=(*report.skipped, note), notes=(*report.notes, note))
@@ -150,27 +176,42 @@ def _with_errors(manifests: Manifests, errors: Sequence[Unrendered]) -> Manifest
 
 
 def _without_notes_on_broken_files(changes: Sequence[ManifestChange]) -> Iterator[ManifestChange]:
-    """Yield the changes, so that a file with an error is not also reported as unread."""
-    broken = {e.folder for change in changes for e in change.manifests.unrendered if e.tool == FILE}
+    """Yield the changes, edited so that a file with an error is not also reported as unread."""
+    broken_files: set[str] = set()
     for change in changes:
-        unread = (e for e in change.manifests.unread if e.kind != FILE or e.name not in broken)
-        yield replace(change, manifests=replace(change.manifests, unread=tuple(unread)))
+        # For an error in a plain file, `folder` holds the path of the file.
+        errors = change.manifests.unrendered
+        broken_files.update(error.folder for error in errors if error.tool == FILE)
+    for change in changes:
+        unread = tuple(
+            entry
+            for entry in change.manifests.unread
+            if entry.kind != FILE or entry.name not in broken_files
+        )
+        yield replace(change, manifests=replace(change.manifests, unread=unread))
 
 
-def _merged(reports: Sequence[CheckReport], clusters: Sequence[ClusterBuilds]) -> CheckReport:
-    if not reports[1:]:
+def _merge_reports(
+    reports: Sequence[CheckReport], clusters: Sequence[ClusterBuilds]
+) -> CheckReport:
+    """Return one report for all clusters, in which no finding or note is repeated."""
+    if len(reports) <= 1:
         return reports[0]
 
-    def once(part: Callable[[CheckReport], Iterable[T]]) -> tuple[T, ...]:
-        return tuple(dict.fromkeys(chain.from_iterable(map(part, reports))))
+    def distinct(get_values: Callable[[CheckReport], Iterable[T]]) -> tuple[T, ...]:
+        """Return the values of one field from all reports, in order and without duplicates."""
+        return tuple(dict.fromkeys(chain.from_iterable(map(get_values, reports))))
 
-    findings = _with_clusters(reports, clusters)
-    assumed = max((report.limits[0] for report in reports), key=len)  # each has such a note first
+    findings = _merge_findings(reports, clusters)
+    # Several clusters are only checked with made-up nodes, and each report's first limit says
+    # what was assumed about them. The longest of these notes stands for all.
+    assumed = max((report.limits[0] for report in reports), key=len)
     # Several clusters often make the same assumption, each for other workloads.
-    additions = once(lambda report: report.additions)
-    on_additions = tuple(notes_on_additions(additions))
+    additions = distinct(lambda report: report.additions)
+    addition_notes = tuple(notes_on_additions(additions))
 
     def other_notes(report: CheckReport, notes: Iterable[str]) -> Iterator[str]:
+        """Return `notes` without those of the report that were merged above."""
         merged = {report.limits[0], *notes_on_additions(report.additions)}
         return (note for note in notes if note not in merged)
 
@@ -179,34 +220,46 @@ def _merged(reports: Sequence[CheckReport], clusters: Sequence[ClusterBuilds]) -
         node_count=max(report.node_count for report in reports),
         checked=tuple(chain.from_iterable(report.checked for report in reports)),
         findings=tuple(sorted(findings, key=lambda finding: finding.order)),
+        # CheckOutcome lists its values from worst to best, so this is the worst outcome.
         outcome=min((report.outcome for report in reports), key=list(CheckOutcome).index),
         accepted=sum(report.accepted for report in reports),
         in_base=sum(report.in_base for report in reports),
-        assumptions=once(lambda report: report.assumptions),
-        known=once(lambda report: report.known),
-        not_checked=once(lambda report: report.not_checked),
-        deleted=once(lambda report: report.deleted),
-        rolled_out=once(lambda report: report.rolled_out),
-        seem_unchanged=once(lambda report: report.seem_unchanged),
+        assumptions=distinct(lambda report: report.assumptions),
+        known=distinct(lambda report: report.known),
+        not_checked=distinct(lambda report: report.not_checked),
+        deleted=distinct(lambda report: report.deleted),
+        rolled_out=distinct(lambda report: report.rolled_out),
+        seem_unchanged=distinct(lambda report: report.seem_unchanged),
         additions=additions,
-        limits=(assumed, *once(lambda report: other_notes(report, report.limits)), *on_additions),
-        skipped=once(lambda report: report.skipped),
-        notes=(assumed, *once(lambda report: other_notes(report, report.notes)), *on_additions),
-        cut_short=once(lambda report: report.cut_short),
+        limits=(
+            assumed,
+            *distinct(lambda report: other_notes(report, report.limits)),
+            *addition_notes,
+        ),
+        skipped=distinct(lambda report: report.skipped),
+        notes=(
+            assumed,
+            *distinct(lambda report: other_notes(report, report.notes)),
+            *addition_notes,
+        ),
+        cut_short=distinct(lambda report: report.cut_short),
     )
 
 
-def _with_clusters(
+def _merge_findings(
     reports: Sequence[CheckReport], clusters: Sequence[ClusterBuilds]
 ) -> Iterator[Finding]:
-    """Yield each finding once, with the clusters that have it."""
+    """Yield each distinct finding once, with the names of the clusters that have it."""
     groups: dict[object, tuple[Finding, list[str]]] = {}
     for report, cluster in zip(reports, clusters, strict=True):
         for finding in report.findings:
             key = finding.key, finding.message, finding.points_at
-            groups.setdefault(key, (finding, []))[1].append(cluster.name)
+            _, names = groups.setdefault(key, (finding, []))
+            names.append(cluster.name)
     for finding, names in groups.values():
-        place = finding.points_at.file if finding.points_at else ""
-        is_obvious = finding.about_input or (not names[1:] and place.startswith(f"{names[0]}/"))
-        rows = () if is_obvious or names == ["."] else [Row(Label.NOTE, f"in {join_all(names)}")]
+        # A cluster is named after its folder, so the path of the file may already show it.
+        path = finding.points_at.file if finding.points_at else ""
+        path_shows_cluster = len(names) == 1 and path.startswith(f"{names[0]}/")
+        needs_no_note = finding.about_input or path_shows_cluster or names == ["."]
+        rows = () if needs_no_note else [Row(Label.NOTE, f"in {join_all(names)}")]
         yield replace(finding.with_rows(*rows), clusters=tuple(names))

@@ -1,4 +1,9 @@
-"""The answers of `simulate-failure`: whether every workload keeps a pod and its budget."""
+"""The answer of `simulate-failure`: what happens to the workloads if some nodes fail at once.
+
+For example, a user asks whether the cluster survives the loss of a zone. The nodes are made
+unreachable in a simulation, and the report says whether every workload keeps a Ready pod, stays
+within its PodDisruptionBudget and gets its other pods back.
+"""
 
 from collections.abc import Iterator, Sequence
 from typing import Final
@@ -31,6 +36,7 @@ from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.failure import FailNodes
 
 _NEGLIGIBLE_SECONDS: Final = 100
+"""Up to this uncertainty in the reported times, the answer does not mention it."""
 _ASSUMPTIONS: Final = (
     "the node controller has its default settings",
     "a control plane that shows no nodes keeps working",
@@ -42,12 +48,14 @@ class FailurePlan(Record):
     """The options for simulating a failure of nodes."""
 
     out_of_service: bool = False
+    """Whether the failed nodes get the taint `node.kubernetes.io/out-of-service`."""
     timing: Timing = Timing()
     fixes: bool = True
+    """Whether to search for fixes."""
     by_zone: bool = False
-    """Whether the nodes were chosen by their zone, so that even a single one stands for it."""
+    """Whether the user chose the nodes by zone. Even a single node then stands for its zone."""
     on_settled: OnSettled[FailureReport] = ignore_unfinished
-    """The function that gets the report before the search for fixes."""
+    """A callback that gets the report before the search for fixes, to show it early."""
     all_fixes: bool = True
     """Whether to search for the fixes that only --details and JSON show."""
 
@@ -56,7 +64,7 @@ class FailurePlan(Record):
 def simulate_failure(
     snapshot: Snapshot, names: Sequence[str], setup: Setup, plan: FailurePlan
 ) -> FailureReport:
-    """Simulate that these nodes fail at once. Raises KschedxError for one that does not exist."""
+    """Simulate that the named nodes fail at once. Raises KschedxError for an unknown node."""
     nodes = tuple(dict.fromkeys(find_node(snapshot, name).name for name in names))
 
     def assess_in(cluster: Snapshot) -> ChangeResult:
@@ -74,34 +82,38 @@ def simulate_failure(
         outcome=outcome_of_failure(result),
         assessment=assessment,
         prediction=(
-            f"after {_subject(snapshot, step)}, every workload would "
+            f"after {_describe_loss(snapshot, step)}, every workload would "
             "keep a Ready pod, and get its others back"
         ),
         cause=assessment.reason,
         rows=answer_rows(
-            result, *_rows(run, has_doubt=result.is_one_of_many), *setup.doubt_rows(snapshot)
+            result,
+            *_note_rows(run, has_order_warning=result.is_one_of_many),
+            *setup.doubt_rows(snapshot),
         ),
-        outlook=" ".join(filter(None, (*_outlook(run, step), answer_outlook(result)))),
+        outlook=" ".join(filter(None, (*_outlook_sentences(run, step), answer_outlook(result)))),
         effects=effects,
         assumptions=(describe_timing(plan.timing), *_ASSUMPTIONS),
         search=result.search,
         nodes=nodes,
         out_of_service=plan.out_of_service,
-        down=tuple(each.workload for each in run.down),
+        down=tuple(down.workload for down in run.down),
         broken_budgets=tuple(sorted(set(run.below_budget.values()))),
     )
     if not plan.fixes:
         return report
     plan.on_settled(report, Settled.ROWS)
-    found = fixes_of(result, wants_all=plan.all_fixes)
-    return replace(report, fixes=found.items, rejected_fixes=found.rejected)
+    fixes = fixes_of(result, wants_all=plan.all_fixes)
+    return replace(report, fixes=fixes.items, rejected_fixes=fixes.rejected)
 
 
 def failure_of_nodes(
     plane: ControlPlane, snapshot: Snapshot, nodes: Sequence[str], plan: FailurePlan
 ) -> Failure:
     """Return the scenario in which these nodes fail."""
-    zones = _whole_zones(snapshot, nodes) if plan.by_zone or nodes[1:] else frozenset()
+    # If a whole zone fails, so do the nodes that a fix or an autoscaler would add to it.
+    may_lose_zones = plan.by_zone or len(nodes) > 1
+    zones = _whole_zones(snapshot, nodes) if may_lose_zones else frozenset()
     return Failure(
         plane, snapshot, FailNodes(tuple(nodes), plan.out_of_service, zones), plan.timing
     )
@@ -109,43 +121,54 @@ def failure_of_nodes(
 
 def outcome_of_failure(result: ChangeResult) -> ChangeOutcome:
     """Return whether a failure is survived in all orders of events, in some, or in none."""
-    return failure_outcome(
-        result.assessment, [each.succeeds for each in result.runs if each.world.settled]
-    )
+    # A run that has not settled was cut off before its end, and shows neither.
+    successes = [run.succeeds for run in result.runs if run.world.settled]
+    return failure_outcome(result.assessment, successes)
 
 
 def _whole_zones(snapshot: Snapshot, nodes: Sequence[str]) -> frozenset[str]:
-    """Return the zones that have no other nodes."""
-    zones = {name: node.labels.get(ZONE, "") for name, node in snapshot.all(Node).items()}
-    lost = {zones.pop(name) for name in nodes}
-    return frozenset(lost - {"", *zones.values()})
+    """Return the zones whose nodes are all among `nodes`."""
+    zone_by_node = {name: node.labels.get(ZONE, "") for name, node in snapshot.all(Node).items()}
+    affected_zones = {zone_by_node.pop(name) for name in nodes}
+    surviving_zones = zone_by_node.values()
+    return frozenset(affected_zones - {"", *surviving_zones})
 
 
-def _subject(snapshot: Snapshot, step: FailNodes) -> str:
+def _describe_loss(snapshot: Snapshot, step: FailNodes) -> str:
+    """Return words such as "the loss of zone a" or "the loss of 3 nodes"."""
     nodes = snapshot.all(Node)
     if all(nodes[name].labels.get(ZONE) in step.zones for name in step.names):
         return f"the loss of {noun_and_names('zone', sorted(step.zones))}"
     return f"the loss of {inflect(len(step.names), step.names[0], f'{len(step.names)} nodes')}"
 
 
-def _rows(run: SimulatedFailure, *, has_doubt: bool) -> Iterator[Row]:
-    """Yield the notes. `has_doubt` says that another row warns of the order of events."""
-    if (seconds := run.world.taint_queue_seconds) > _NEGLIGIBLE_SECONDS:
+def _note_rows(run: SimulatedFailure, *, has_order_warning: bool) -> Iterator[Row]:
+    """Yield the notes on uncertain times, and on pods that stay on the failed nodes.
+
+    `has_order_warning` says that another row already warns of the order of events.
+    """
+    # The node controller taints unreachable nodes one after the other, at a limited rate.
+    seconds = run.world.taint_queue_seconds
+    if seconds > _NEGLIGIBLE_SECONDS:
         yield Row(
             Label.UNSURE,
             f"the nodes are evicted in any order, so times can differ by {format_rounded(seconds)}",
-            is_detail=has_doubt,
+            is_detail=has_order_warning,
         )
-    if held := run.held_pods:
-        pods = inflect(len(held), f"{name_pods(held, run.world)} stays", f"{len(held)} pods stay")
+    # No kubelet confirms that these pods have stopped, so they keep their names and disks.
+    if stuck := run.held_pods:
+        pods = inflect(
+            len(stuck), f"{name_pods(stuck, run.world)} stays", f"{len(stuck)} pods stay"
+        )
         yield Row(
             Label.NOTE, f"{pods} while the machine exists: --out-of-service simulates a repair"
         )
 
 
-def _outlook(run: SimulatedFailure, step: FailNodes) -> Iterator[str]:
+def _outlook_sentences(run: SimulatedFailure, step: FailNodes) -> Iterator[str]:
+    """Yield sentences on how many pods are lost, and on when the last replacement is Ready."""
     events = run.result.own_events
-    lost = sum(e.code == "node-failed" and e.pod.active for e in events)
+    lost = sum(event.code == "node-failed" and event.pod.active for event in events)
     nodes = inflect(len(step.names), "that node", f"those {len(step.names)} nodes")
     yield f"{format_count(lost, 'pod')} {inflect(lost, 'is', 'are')} on {nodes}."
     if seconds := max((event.at for event in events if event.code == "ready"), default=0):

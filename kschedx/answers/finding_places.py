@@ -1,4 +1,11 @@
-"""Makes the findings about rendered objects point at the lines that a person would edit."""
+"""Makes the findings of `check` point at the source lines that a person would edit.
+
+A finding is about a rendered object, but the wrong value may come from a Helm values file or a
+kustomize patch. For example, a CPU request that is too large should point at `cpu: 64` in
+`values.yaml`. This module finds such lines for a finding's field and for its fixes. An "address" is
+the path of a field as a tuple of keys and indexes, and a `Wish` holds the patches that a fix wants
+applied to rendered objects.
+"""
 
 from __future__ import annotations
 
@@ -21,19 +28,22 @@ from kschedx.model.repository.plain_values import ABSENT, format_scalar, scalar_
 from kschedx.model.snapshot.files.field_path import Address, ManifestField
 from kschedx.model.snapshot.snapshot import Source
 
-_WITHOUT_SECRETS: Final = frozenset(
+_KEYS_WITHOUT_SECRETS: Final = frozenset(
     {"affinity", "nodeSelector", "selector", "strategy", "tolerations", "updateStrategy"}
 )
-"""The mappings and lists whose values an excerpt may show."""
-_GROUPS: Final = frozenset({"resources", "strategy", "tolerations", "updateStrategy"})
-"""The mappings and lists whose values only work together."""
+"""The keys of mappings and lists that hold no secrets, so a finding may quote values in them."""
+_GROUP_KEYS: Final = frozenset({"resources", "strategy", "tolerations", "updateStrategy"})
+"""The keys of mappings and lists whose values only work together, such as requests and limits."""
 _MAX_SEARCHES: Final = 60
-"""The number of fields and fixes whose lines are searched. Each takes a few renderings."""
+"""The most fields and fixes whose lines are searched. Each search takes a few renderings."""
 _MAX_SHOWN: Final = 60
+"""The most characters of a value, or of indentation, that are quoted."""
+_MAX_LINES_TO_KEY: Final = 60
+"""A key that is more lines than this above a value is not taken for the value's parent."""
 
 
 class FindingPlaces:
-    """Searches the lines for the findings of one answer."""
+    """Finds the source lines for the findings of one report, with a limit on all searches."""
 
     def __init__(self, origins: Origins, patcher: Patcher, findings: Sequence[Finding]) -> None:
         self._origins = origins
@@ -42,159 +52,224 @@ class FindingPlaces:
         self._searches = 0
 
     def placed(self, finding: Finding, cluster: ClusterBuilds) -> Finding:
+        """Return the finding with its field and its fixes pointing at source lines."""
         field = finding.field
         if field and (subject := find_subject(cluster, Name(*field.object))):
-            field = self._field(field, subject)
-        users = sum((f.rule, f.place) == (finding.rule, finding.place) for f in self._findings)
-        fixes = tuple(self._fix(fix, cluster, users) for fix in finding.fixes)
+            field = self._locate_field(field, subject)
+        # Clusters that share a source file each have a finding with this rule and place.
+        cluster_count = sum(
+            (other.rule, other.place) == (finding.rule, finding.place) for other in self._findings
+        )
+        fixes = tuple(self._locate_fix(fix, cluster, cluster_count) for fix in finding.fixes)
         return replace(finding, field=field, fixes=fixes)
 
-    def _place(self, subject: RenderedObject, address: Address) -> FilePlace | None:
+    def _search_place(self, subject: RenderedObject, address: Address) -> FilePlace | None:
+        """Return where a scalar is set; None if that is not found, or no searches are left."""
         self._searches += 1
-        return (
-            self._origins.place_of(subject, address, {})
-            if self._searches <= _MAX_SEARCHES
-            else None
-        )
+        if self._searches > _MAX_SEARCHES:
+            return None
+        return self._origins.place_of(subject, address, {})
 
-    def _field(self, field: ManifestField, subject: RenderedObject) -> ManifestField:
+    def _locate_field(self, field: ManifestField, subject: RenderedObject) -> ManifestField:
+        """Return the field of a rendered object, moved to the source line that sets its value."""
         build = subject.chain[0]
-        whole = subject.item.value
-        address = _culprit(field, subject)
+        document = subject.item.value
+        address = _changed_address(field, subject)
         if address != field.address:
-            path = "".join(f"[{s}]" if isinstance(s, int) else f".{s}" for s in address)
-            field = replace(field, path=path[1:], address=address)
+            path = "".join(f"[{step}]" if isinstance(step, int) else f".{step}" for step in address)
+            field = replace(field, path=path[1:], address=address)  # without the leading dot
         elif _is_as_written(subject):
             return field
-        value = value_in(whole, address)
-        template = subject.item.template
-        inner = list(scalar_addresses(value, address))
-        is_scalar = address in inner
-        shown = f" {format_scalar(value)}"[:_MAX_SHOWN] if is_scalar else ""
-        if inner and (place := self._place(subject, address if is_scalar else inner[0])):
-            return self._excerpt(field, place if is_scalar else self._key(place, address), shown)
+
+        value = value_in(document, address)
+        scalars = list(scalar_addresses(value, address))
+        is_scalar = address in scalars
+        value_text = f" {format_scalar(value)}"[:_MAX_SHOWN] if is_scalar else ""
+        # Only a scalar can be traced. For a mapping or a list, trace its first one and go up.
+        if scalars and (place := self._search_place(subject, address if is_scalar else scalars[0])):
+            if not is_scalar:
+                place = self._find_parent_key(place, address)
+            return self._quote_line(field, place, value_text)
+
+        # No line was found, so point at the object, or else at the build that renders it.
         source = subject.item.source or build.source
         source = replace(source, file=self._origins.repository.shown(source.file))
-        text = f"{address[-1]}:{shown}"
-        template = "" if subject.item.source else template
+        text = f"{address[-1]}:{value_text}"
+        template = "" if subject.item.source else subject.item.template
         return replace(
             field, place=source, template=template, before="", text=text, after="", line=0
         )
 
-    def _key(self, place: FilePlace, address: Address) -> FilePlace:
-        """Return the line with the key of the mapping or list that holds a place."""
-        above = self._origins.text(place.file, {})[: place.start]
-        keys = list(re.finditer(rf"(?m)^[ -]*{re.escape(str(address[-1]))}:", above))
-        if not keys or above.count("\n", keys[-1].end()) > _MAX_SHOWN:
+    def _find_parent_key(self, place: FilePlace, address: Address) -> FilePlace:
+        """Return the nearest line above `place` with the last key of `address`; else `place`."""
+        text_above = self._origins.text(place.file, {})[: place.start]
+        matches = list(re.finditer(rf"(?m)^[ -]*{re.escape(str(address[-1]))}:", text_above))
+        if not matches:
             return place
-        line = above.count("\n", 0, keys[-1].end()) + 1
-        return FilePlace(place.file, keys[-1].end(), keys[-1].end(), line, f"{keys[-1][0]} ")
+        nearest = matches[-1]
+        if text_above.count("\n", nearest.end()) > _MAX_LINES_TO_KEY:
+            return place
+        line = text_above.count("\n", 0, nearest.end()) + 1
+        return FilePlace(place.file, nearest.end(), nearest.end(), line, f"{nearest[0]} ")
 
-    def _excerpt(self, field: ManifestField, place: FilePlace, value: str) -> ManifestField:
-        """Return the field at a place. Of its line, only the key and the value are shown."""
-        start = place.before.rfind(place.key) if place.key else len(place.before)
-        before = place.before[:start]
-        key = place.before[start:]
-        quote = key[-1:] if key.endswith(("'", '"')) else ""
+    def _quote_line(self, field: ManifestField, place: FilePlace, value_text: str) -> ManifestField:
+        """Return the field moved to `place`. Of that line, only the key and the value are quoted.
+
+        `value_text` is the value after one space, or empty to quote the key alone.
+        """
+        key_start = place.before.rfind(place.key) if place.key else len(place.before)
+        before = place.before[:key_start]
+        key = place.before[key_start:]  # with its colon, and the value's opening quote if any
+        closing_quote = key[-1:] if key.endswith(("'", '"')) else ""
+        # Anything but indentation and list dashes before the key is replaced by "...".
         if not re.fullmatch(rf"[ -]{{0,{_MAX_SHOWN}}}", before):
-            before = f"{' ' * min(len(before) - len(before.lstrip()), _MAX_SHOWN)}... "
-        text = f"{key}{value[1:]}{quote}" if value else key.rstrip(" \"'")
-        source = Source(self._origins.repository.shown(place.file), place.line, start + 1)
+            indentation = len(before) - len(before.lstrip())
+            before = f"{' ' * min(indentation, _MAX_SHOWN)}... "
+        text = f"{key}{value_text[1:]}{closing_quote}" if value_text else key.rstrip(" \"'")
+        source = Source(self._origins.repository.shown(place.file), place.line, key_start + 1)
         return replace(
             field, place=source, template="", before=before, text=text, after="", line=place.line
         )
 
-    def _fix(self, fix: Fix, cluster: ClusterBuilds, users: int) -> Fix:
-        """Replace the row that names a fix's deploy tool by the lines that its patch changes."""
-        rows = fix.notes
-        if not any(row.label is Label.IN_GIT and row.lines for row in rows):
+    def _locate_fix(self, fix: Fix, cluster: ClusterBuilds, cluster_count: int) -> Fix:
+        """Return the fix with a note on the source lines to change, such as "change a.yaml:12".
+
+        That note replaces the one that only names the deploy tool. The fix is returned unchanged
+        if no such lines are found. `cluster_count` is the number of clusters that need the fix.
+        """
+        if not any(row.label is Label.IN_GIT and row.lines for row in fix.notes):
             return fix
-        wish = replace(wish_of(fix, cluster, self._findings), users=users)
+        wish = replace(wish_of(fix, cluster, self._findings), users=cluster_count)
         if not wish.patches or any(_is_as_written(subject) for subject, _ in wish.patches):
             return fix
         self._searches += 1
         if self._searches > _MAX_SEARCHES or not (edits := self._patcher.edits_for(wish, {})):
             return fix
-        lines = (f"{self._origins.repository.shown(f)}:{self._first_line(f, edits)}" for f in edits)
-        where = Row(Label.IN_GIT, f"change {join_all(list(lines))}")
-        kept = (
-            replace(row, is_detail=False) if row.label is Label.IN_GIT else row
-            for row in rows
-            if row.label is not Label.IN_GIT or row.lines
-        )
-        return replace(fix, notes=(where, *kept))
+        locations = [
+            f"{self._origins.repository.shown(file)}:{self._first_changed_line(file, edits)}"
+            for file in edits
+        ]
+        notes = [Row(Label.IN_GIT, f"change {join_all(locations)}")]
+        for row in fix.notes:
+            if row.label is not Label.IN_GIT:
+                notes.append(row)
+            elif row.lines:
+                notes.append(replace(row, is_detail=False))
+        return replace(fix, notes=tuple(notes))
 
-    def _first_line(self, file: str, edits: Edits) -> int:
-        """Return the first line that differs, or the last one if lines are only appended."""
-        old, new = (self._origins.text(file, each).splitlines() for each in ({}, edits))
-        pairs = enumerate(zip(old, new, strict=False), start=1)
-        return next((number for number, (a, b) in pairs if a != b), max(1, min(len(old), len(new))))
+    def _first_changed_line(self, file: str, edits: Edits) -> int:
+        """Return the number of the first line that the edits change; the last if they append."""
+        old_lines = self._origins.text(file, {}).splitlines()
+        new_lines = self._origins.text(file, edits).splitlines()
+        for number, (old, new) in enumerate(zip(old_lines, new_lines, strict=False), start=1):
+            if old != new:
+                return number
+        return max(1, min(len(old_lines), len(new_lines)))
 
 
-def _culprit(field: ManifestField, subject: RenderedObject) -> Address:
-    """Return the value in or beside a field that the change has set; else the field's address."""
-    whole = subject.item.value
-    base = subject.in_base
-    own = field.address
-    if base is None:
-        return own
-    group = next((own[:n] for n, step in enumerate(own, start=1) if step in _GROUPS), own)
-    for start in (own, group):
-        inner = scalar_addresses(value_in(whole, start), start)
-        if changed := [a for a in inner if value_in(base.value, a) != value_in(whole, a)]:
-            is_added = start == own and value_in(base.value, own) is ABSENT
-            may_show = start != own or not _WITHOUT_SECRETS.isdisjoint(own)
-            return changed[0] if may_show and not is_added else own
-    return own
+def _changed_address(field: ManifestField, subject: RenderedObject) -> Address:
+    """Return the address of the value, in the field or beside it, that the user has changed.
+
+    For example, a finding may blame a request although the user has changed the limit beside it.
+    Return the field's own address if there is no previous version or no such value.
+    """
+    document = subject.item.value
+    previous = subject.in_base
+    address = field.address
+    if previous is None:
+        return address
+    for scope in (address, _enclosing_group(address)):
+        changed = [
+            scalar
+            for scalar in scalar_addresses(value_in(document, scope), scope)
+            if value_in(previous.value, scalar) != value_in(document, scalar)
+        ]
+        if not changed:
+            continue
+        if scope == address:
+            # Point at the whole field if it is new, or if a value inside it may be a secret.
+            is_new = value_in(previous.value, address) is ABSENT
+            if is_new or _KEYS_WITHOUT_SECRETS.isdisjoint(address):
+                return address
+        return changed[0]
+    return address
+
+
+def _enclosing_group(address: Address) -> Address:
+    """Return `address` up to its first key that is in `_GROUP_KEYS`; all of it if there is none."""
+    for length, step in enumerate(address, start=1):
+        if step in _GROUP_KEYS:
+            return address[:length]
+    return address
 
 
 def _is_as_written(subject: RenderedObject) -> bool:
-    return isinstance(build := subject.chain[0], PlainFiles) and build.is_as_written
+    """Return whether the object comes from a plain manifest that no tool renders."""
+    build = subject.chain[0]
+    return isinstance(build, PlainFiles) and build.is_as_written
 
 
 def wish_of(fix: Fix, cluster: ClusterBuilds, findings: Sequence[Finding]) -> Wish:
-    """Return what a fix changes in the repository. Other `findings` may need the same."""
+    """Return the patches that a fix applies to the repository's rendered objects.
+
+    The objects for which `findings` suggest the same patch become the wish's `companions`. An edit
+    may change those too, as when two workloads read one key of a chart's values.
+    """
     patches: dict[Name, tuple[RenderedObject, Sequence[Operation]]] = {}
     for step in fix.steps:
         if subject := subject_of(step, cluster):
             _, earlier = patches.get(subject.item.name, (subject, ()))
-            patches[subject.item.name] = subject, (*earlier, *_operations(step))
-    own = list(map(_operations, fix.steps))
-    steps = (step for finding in findings for other in finding.fixes for step in other.steps)
-    targets = (step.target for step in steps if _operations(step) in own)
-    companions = frozenset((each.kind.partition(".")[0], each.name) for each in targets if each)
+            patches[subject.item.name] = subject, (*earlier, *_patch_of(step))
+
+    patches_of_fix = [_patch_of(step) for step in fix.steps]
+    all_fixes = (other for finding in findings for other in finding.fixes)
+    all_steps = (step for other in all_fixes for step in other.steps)
+    targets = (step.target for step in all_steps if _patch_of(step) in patches_of_fix)
+    # A target's kind may end in its API group, after a dot.
+    companions = frozenset(
+        (target.kind.partition(".")[0], target.name) for target in targets if target
+    )
     return Wish(list(patches.values()), companions=companions)
 
 
 def first_wish(
     finding: Finding, cluster: ClusterBuilds, findings: Sequence[Finding]
 ) -> Wish | None:
-    """Return what fix 1 changes in the repository; None if it does more than that."""
+    """Return the patches of a finding's first fix; None if that fix needs more than patches."""
     fix = finding.fixes[0]
     field = finding.field
+    # A manual fix has no patch, but the finding may say which keys to set or remove.
     if finding.correction and field and (subject := find_subject(cluster, Name(*field.object))):
         parent = "".join(f"/{escape_key(str(step))}" for step in field.address[:-1])
-        operations: list[Operation] = [
-            {"op": "remove", "path": f"{parent}/{key}"}
-            if value is None
-            else {"op": "add", "path": f"{parent}/{key}", "value": value}
-            for key, value in finding.correction
-        ]
-        alike = (other.object for other in findings if other.correction == finding.correction)
-        return Wish([(subject, operations)], companions=frozenset((o.kind, o.name) for o in alike))
-    is_whole = fix.steps and all(subject_of(step, cluster) for step in fix.steps)
-    return wish_of(fix, cluster, findings) if is_whole else None
+        operations: list[Operation] = []
+        for key, value in finding.correction:
+            if value is None:
+                operations.append({"op": "remove", "path": f"{parent}/{key}"})
+            else:
+                operations.append({"op": "add", "path": f"{parent}/{key}", "value": value})
+        companions = frozenset(
+            (other.object.kind, other.object.name)
+            for other in findings
+            if other.correction == finding.correction
+        )
+        return Wish([(subject, operations)], companions=companions)
+    is_only_patches = fix.steps and all(subject_of(step, cluster) for step in fix.steps)
+    return wish_of(fix, cluster, findings) if is_only_patches else None
 
 
 def subject_of(step: Step, cluster: ClusterBuilds) -> RenderedObject | None:
     """Return the object of the repository that a step patches; None if it does something else."""
-    if not ((target := step.target) and _operations(step)):
+    target = step.target
+    if not (target and _patch_of(step)):
         return None
     return find_subject(cluster, Name(target.kind.partition(".")[0], target.namespace, target.name))
 
 
-def _operations(step: Step) -> Sequence[Operation]:
+def _patch_of(step: Step) -> Sequence[Operation]:
+    """Return the JSON patch that a step applies to its target; empty if a patch would not do."""
+    # A step that scales may have only a command. An autoscaler would overwrite the replicas.
     replicas: Any = step.edit.scales_to if step.edit and not step.scaled_by else None
     if not step.patch and replicas is not None:
         return ({"op": "replace", "path": "/spec/replicas", "value": replicas},)
+    # If an operator writes the target, the change belongs in its custom resource.
     return () if step.owner else step.patch

@@ -1,4 +1,9 @@
-"""Groups the pods that are Pending for the same reasons, and orders the groups for a report."""
+"""Groups the pods that are Pending for the same reasons, and orders the groups for a report.
+
+If 40 replicas of a Deployment all lack CPU, `kschedx why` gives one explanation for the 40 pods.
+Each pod arrives here already explained by a "replay", which computes what the scheduler would
+decide about it.
+"""
 
 from __future__ import annotations
 
@@ -66,7 +71,10 @@ def grouping_key(explanation: Explanation) -> object:
         explanation.diagnosis.shared_cause,
         explanation.lacking_room,
         tuple((cause.code, cause.subject) for cause in explanation.rejection),
-        tuple((b.cause.code, b.subject, len(b.nodes)) for b in explanation.blockers),
+        tuple(
+            (blocker.cause.code, blocker.subject, len(blocker.nodes))
+            for blocker in explanation.blockers
+        ),
         explanation.preemption.verdict if explanation.preemption is not None else None,
         explanation.recorded.reasons if explanation.recorded is not None else None,
         autoscaler_reaction(explanation.scale_up),
@@ -92,11 +100,14 @@ def _sampling_notes(explained: Iterable[tuple[Pod, Explained]]) -> Iterator[Row]
 
 def _merge_explanations(members: list[tuple[Pod, Explained]], snapshot: Snapshot) -> Explanation:
     """Return one combined explanation for pods that are Pending for the same reasons."""
-    explanation = members[0][1].explanation
+    _, first_result = members[0]
+    explanation = first_result.explanation
     pods = tuple(PodReference.of(pod) for pod, _ in members)
     owners = tuple(dict.fromkeys(top_workload(pod, snapshot) for pod, _ in members))
     if explanation.agreement is None:
         return replace(explanation, pods=pods, owners=owners)
+    # An agreement says whether the replay matches the message that the real scheduler recorded on a
+    # pod. Each pod has its own message, so the group counts how many of them agree.
     compared = [compare(pod, result.replayed) for pod, result in members]
     counts = Counter(agreement.status for agreement in compared)
     return replace(
@@ -110,11 +121,15 @@ def _merge_explanations(members: list[tuple[Pod, Explained]], snapshot: Snapshot
 
 
 def _worst_first(explanation: Explanation) -> tuple[bool, int, bool, int, str]:
+    """Return the sort key that puts the most serious group of pods first."""
+    # A pod whose init container waits for other pods comes after those, which are the root cause.
+    waits_for_other_pods = bool(explanation.diagnosis.facts.get("waits_for"))
+    situation = Situation.VOLUME_ELSEWHERE if explanation.stuck else explanation.situation
+    preemption_helps = explanation.preemption is not None and bool(explanation.preemption.nodes)
     return (
-        # A pod whose init container waits for other pods comes after those, the root cause.
-        bool(explanation.diagnosis.facts.get("waits_for")),
-        (Situation.VOLUME_ELSEWHERE if explanation.stuck else explanation.situation).rank,
-        explanation.preemption is not None and bool(explanation.preemption.nodes),
+        waits_for_other_pods,
+        situation.rank,
+        preemption_helps,
         -len(explanation.pods),
         explanation.pod.key,
     )

@@ -1,8 +1,15 @@
-"""The cases of `--each` whose result follows from other cases, so that they need no simulation.
+"""Saves simulations in `--each` by deriving the results of some nodes from those of others.
 
-Two nodes that are alike, with pods that are alike, have the same result. And if the pods of a node
-provably fit elsewhere, no workload depends on another: each fares as it does on any other such node
-that has as many of its pods. Only a result without a loss or a doubt is taken over.
+`--each` drains or fails every node on its own, and each such run is a "case". Simulating them all
+is slow in a large cluster, so two shortcuts apply:
+
+- Nodes that are alike, with pods that are alike, have the same result.
+- If the pods of a node provably fit elsewhere, its workloads do not affect each other. Each then
+  fares as it does on any other such node that has as many of its pods.
+
+A case is therefore split into "parts": one for the whole node, or one for each workload. A case
+whose parts have all been simulated is put together from them. Only results without a lasting loss
+or a doubt are reused.
 """
 
 from collections import Counter
@@ -24,7 +31,7 @@ from kschedx.model.cluster.node_kinds import is_control_plane
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.ownership import Owner, is_one_per_node
 from kschedx.model.cluster.placement import HOSTNAME
-from kschedx.model.cluster.pod_view import spec_text
+from kschedx.model.cluster.pod_view import PodView, spec_text
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.reports.what_if import FragileWorkload
 from kschedx.replay.simulate.control_plane import ControlPlane
@@ -36,31 +43,34 @@ from kschedx.replay.simulate.stopped_actors import runs_etcd
 from kschedx.replay.simulate.world import World
 
 Parts = Mapping[Hashable, frozenset[Owner]]
-"""The independent parts of a case, each with the workloads that it is about."""
+"""The independent parts of a case: for each part's key, the workloads that the part is about."""
 
 
 class KnownCases:
-    """Collects the results of simulated cases, and puts those of others together from them."""
+    """Collects the results of simulated cases, and derives the results of other cases from them."""
 
     def __init__(self, plane: ControlPlane, snapshot: Snapshot) -> None:
         self._plane = plane
         self._state = plane.initial_state(snapshot)
-        self._cluster, self._store = self._state.cluster, self._state.store
-        self._sources: dict[Hashable, SimulatedCase] = {}
+        self._cluster = self._state.cluster
+        self._store = self._state.store
+        self._result_by_part: dict[Hashable, SimulatedCase] = {}
+        """For the key of each part that has been simulated, the result that shows it."""
         self._parts = cache(self._parts_of)
         self._fits_elsewhere = cache(self._has_ample_room)
         waiting = self._cluster.waiting.values()
         nodes = self._cluster.nodes.values()
-        self._rivals = len(waiting) + max((len(node.pods) for node in nodes), default=0)
-        """The most pods that look for a node at the same time."""
+        self._max_rivals = len(waiting) + max((len(node.pods) for node in nodes), default=0)
+        """The most pods that may look for a node at once: the waiting ones, and one node's."""
         self._is_calm = not (
             self._cluster.cordoned
             or any(node.node.is_unready for node in nodes)
             or any(plane.scheduler.reads_beyond_node(pod, self._cluster) for pod in waiting)
         )
+        """Whether no node is cordoned or unready, and no waiting pod's rules span nodes."""
 
     def first_to_simulate(self, cases: Sequence[Case]) -> Iterator[Case]:
-        """Yield the cases that have a part which no earlier one has."""
+        """Yield the cases that must be simulated: those with a new part, or without any parts."""
         seen: set[Hashable] = set()
         for case in cases:
             parts = self._parts(case.nodes, case.domain)
@@ -69,116 +79,146 @@ class KnownCases:
                 yield case
 
     def add(self, result: SimulatedCase) -> None:
-        """Keep a result, if nothing in it can depend on the node or on the other workloads."""
+        """Keep a result for reuse, if nothing in it can depend on the node or other workloads."""
         report = result.report
         parts = self._parts(report.nodes, report.domain)
         assessment = report.assessment
         owners = frozenset[Owner]().union(*parts.values())
-        only_dips = all(
+        has_only_plain_outages = all(
             risk.code is RiskCode.OUTAGE and risk.effect and not risk.cause
             for risk in assessment.risks
         )
-        is_own = all(each.owner in owners and not each.is_short for each in report.effects)
-        if only_dips and is_own and not (assessment.doubts or result.missing_flags):
-            self._sources |= dict.fromkeys(parts.keys() - self._sources.keys(), result)
+        # Only the workloads of this node are affected, and each gets all its pods back.
+        is_contained = all(
+            effect.owner in owners and not effect.is_short for effect in report.effects
+        )
+        is_certain = not (assessment.doubts or result.missing_flags)
+        if has_only_plain_outages and is_contained and is_certain:
+            new_parts = parts.keys() - self._result_by_part.keys()
+            self._result_by_part |= dict.fromkeys(new_parts, result)
 
     def result_of(self, case: Case) -> SimulatedCase | None:
-        """Return what the simulation of a case would show; None if that is open."""
+        """Return what the simulation of a case would show; None if it has to be simulated."""
         parts = self._parts(case.nodes, case.domain)
-        if not parts or not parts.keys() <= self._sources.keys():
+        if not parts or not parts.keys() <= self._result_by_part.keys():
             return None
-        sources = {owner: self._sources[part] for part in parts for owner in parts[part]}
+        # Take the effect on each workload, and its risks, from the case that simulated its part.
+        sources = {owner: self._result_by_part[part] for part in parts for owner in parts[part]}
         effects = worst_first(
             effect
             for owner, source in sources.items()
             for effect in source.report.effects
             if effect.owner == owner
         )
-        entries: dict[object, FragileWorkload] = {
-            entry.risk.key: replace(entry, cases=(case.name,))
-            for effect in effects
-            for entry in sources[effect.owner].workloads
-            if entry.risk.workload == effect.workload
-        }
+        entries: dict[object, FragileWorkload] = {}
+        for effect in effects:
+            for entry in sources[effect.owner].workloads:
+                if entry.risk.workload == effect.workload:
+                    entries[entry.risk.key] = replace(entry, cases=(case.name,))
         assessment = Assessment.of(entry.risk for entry in entries.values())
         workloads = tuple(entries[risk.key] for risk in assessment.risks)
         report = case.harmless_report(effects, assessment)
         return SimulatedCase(report, assessment, workloads, frozenset())
 
     def _parts_of(self, names: tuple[str, ...], domain: str) -> Parts:
+        """Split the case of these nodes into parts. Without parts, it always needs a simulation.
+
+        `domain` is a word such as "zone" if the case is a group of nodes, and else empty.
+        """
         node = self._cluster.nodes[names[0]]
         if domain or is_control_plane(node.node) or runs_etcd(node.node) or node.node.is_unready:
             return {}
         pods = self._store.pods.on_nodes(names)
-        counts = Counter(map(self._store.workload_of, pods))
-        owners = frozenset(filter(None, counts))
-        if None in counts or not all(live.active and live.ready for live in pods):
+        pod_counts = Counter(map(self._store.workload_of, pods))
+        owners = frozenset(filter(None, pod_counts))
+        has_pod_without_workload = None in pod_counts
+        if has_pod_without_workload or not all(live.active and live.ready for live in pods):
             return {}
-        moving = {live.owner: live for live in pods if not is_one_per_node(live.pod)}
+        # The pods of a DaemonSet are not replaced on another node.
+        moving_owners = dict.fromkeys(live.owner for live in pods if not is_one_per_node(live.pod))
         if self._may_crowd_out_cron_job(node, pods):
             return {}
-        if pods and self._is_calm and all(map(self._fits_elsewhere, filter(None, moving))):
-            return {(owner, counts[owner]): frozenset([owner]) for owner in owners}
-        return {(_shape_of_node(node), frozenset(Counter(map(_shape, pods)).items())): owners}
+        if pods and self._is_calm and all(map(self._fits_elsewhere, filter(None, moving_owners))):
+            # The workloads do not compete for room, so each is a part of its own.
+            return {(owner, pod_counts[owner]): frozenset([owner]) for owner in owners}
+        pod_shapes = frozenset(Counter(map(_shape_of_pod, pods)).items())
+        return {(_shape_of_node(node), pod_shapes): owners}
 
     def _may_crowd_out_cron_job(self, node: NodeView, pods: Sequence[LivePod]) -> bool:
         """Return whether the next run of a CronJob may have no room without this node."""
         moving = (live.view for live in pods if not is_one_per_node(live.pod))
         rivals = [*moving, *self._cluster.waiting.values()]
-        for fitting in self._nodes_of_scarce_runs:
-            others = [other for other in fitting if other.name != node.name]
-            takers = [pod for pod in rivals if any(may_run_on(pod, other) for other in others)]
-            if len(others) <= len(takers):
+        for fitting in self._scarce_cron_job_nodes:
+            other_nodes = [other for other in fitting if other.name != node.name]
+            takers = [pod for pod in rivals if _may_run_on_any(pod, other_nodes)]
+            # In the worst case, each of these pods fills a different node.
+            if len(other_nodes) <= len(takers):
                 return True
         return False
 
     @cached_property
-    def _nodes_of_scarce_runs(self) -> list[list[NodeView]]:
-        """For each CronJob whose pod fits only a few nodes, those nodes."""
+    def _scarce_cron_job_nodes(self) -> list[list[NodeView]]:
+        """For each CronJob whose pod fits so few nodes that others may fill them, those nodes."""
         world = World(self._plane, self._state.snapshot, Timing())
-        found = []
-        with free_of_charge():
+        node_lists = []
+        with free_of_charge():  # This does not count against the work limit.
             for cron_job in self._state.snapshot.all(CronJob).values():
                 pod = next_run_in(world, self._plane, cron_job).pod
                 usable = (node for node in self._cluster.nodes.values() if may_use(pod, node))
-                fitting = list(islice(usable, self._rivals + 2))
-                if not cron_job.spec.suspend and 0 < len(fitting) <= self._rivals + 1:
-                    found.append(fitting)
-        return found
+                # With two more nodes than rivals, one is left even after the case's node is gone.
+                fitting = list(islice(usable, self._max_rivals + 2))
+                if not cron_job.spec.suspend and 0 < len(fitting) <= self._max_rivals + 1:
+                    node_lists.append(fitting)
+        return node_lists
 
     def _has_ample_room(self, owner: Owner) -> bool:
-        """Return whether a ReplicaSet's new pod finds a node, wherever all rivals have gone."""
+        """Return whether a ReplicaSet's new pod finds a node, wherever the other pods go."""
         store = self._store
-        top = self._store.top_owner(owner)
-        item = store.workloads.get(owner)
-        pods = store.pods_of_workload(top)
+        top_owner = store.top_owner(owner)
+        controller = store.workloads.get(owner)
+        pods = store.pods_of_workload(top_owner)
         pod = pods[0].pod
-        keys = {live.key for live in pods}
-        covered = (self._state.covered_keys(key) for key in self._state.budgets.of(pod))
+        pod_keys = {live.key for live in pods}
+        keys_by_budget = (self._state.covered_keys(key) for key in self._state.budgets.of(pod))
+
+        is_stable = (
+            controller
+            and controller.holds_one_revision
+            and all(live.owner == owner and live.active and live.ready for live in pods)
+        )
+        if not is_stable:
+            return False
+        # Claims may tie the pod to some nodes, and a quota or a shared budget to other workloads.
         if (
-            not (item and item.holds_one_revision)
-            or not all(live.owner == owner and live.active and live.ready for live in pods)
-            or named_claims(pod.spec)
+            named_claims(pod.spec)
             or pod.spec.resource_claims
             or self._state.snapshot.in_namespace(ResourceQuota, pod.namespace)
-            or not all(map(keys.issuperset, covered))
+            or not all(map(pod_keys.issuperset, keys_by_budget))
         ):
             return False
         with free_of_charge():
-            new, cluster = self._cluster.with_replacement(pod)
+            new_pod, cluster = self._cluster.with_replacement(pod)
             scheduler = self._plane.scheduler_for(pod)
-            is_local = not scheduler.reads_beyond_node(new, cluster)
-            return is_local and bool(find_ample_node(new, cluster, scheduler, self._rivals + 1))
+            # A rule that spans nodes, such as a spread constraint, depends on where other pods go.
+            if scheduler.reads_beyond_node(new_pod, cluster):
+                return False
+            return bool(find_ample_node(new_pod, cluster, scheduler, self._max_rivals + 1))
+
+
+def _may_run_on_any(pod: PodView, nodes: Sequence[NodeView]) -> bool:
+    return any(may_run_on(pod, node) for node in nodes)
 
 
 def _shape_of_node(view: NodeView) -> Hashable:
-    labels = frozenset(each for each in view.labels.items() if each[0] != HOSTNAME)
+    """Return a key that is equal for nodes which differ only in their names, for scheduling."""
+    labels = frozenset((key, value) for key, value in view.labels.items() if key != HOSTNAME)
     spec = view.node.spec
     return labels, spec.taints, spec.unschedulable, frozenset(view.allocatable.items())
 
 
-def _shape(live: LivePod) -> Hashable:
-    """Return a key for a pod that leaves out its node. A DaemonSet's pod names it in its rules."""
+def _shape_of_pod(live: LivePod) -> Hashable:
+    """Return a key that is equal for replicas which differ only in their nodes."""
     pod = live.pod
+    # The spec of a DaemonSet's pod names its node in the node affinity, so it is left out.
     spec = "" if is_one_per_node(pod) else spec_text(pod.with_spec(node_name="").spec)
     return live.owner, live.ordinal, frozenset(pod.labels.items()), spec

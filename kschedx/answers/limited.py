@@ -1,4 +1,9 @@
-"""Gives each question a work limit of its own."""
+"""Gives each command a limit on the work that its searches may do.
+
+Searches, such as the one for fixes, run many simulations and could take very long in a large
+cluster. They count their work against one `WorkLimit` and stop when it is used up. The decorator
+here sets up that limit for a function that computes a command's report.
+"""
 
 from collections.abc import Callable
 from functools import wraps
@@ -18,11 +23,14 @@ R = TypeVar("R", bound=Report | None)
 def with_work_limit(
     answer: Callable[Concatenate[Snapshot, P], R],
 ) -> Callable[Concatenate[Snapshot, P], R]:
-    """Let the searches of an answer share one work limit, and its report name those cut short."""
+    """Decorate a function that computes a report, so that its searches share one work limit.
+
+    The report's `cut_short` then lists the kinds of search that the limit has stopped.
+    """
 
     @wraps(answer)
     def limited(snapshot: Snapshot, /, *arguments: P.args, **options: P.kwargs) -> R:
-        if has_limit():  # it is a part of another answer
+        if has_limit():  # This is called for another report, whose limit it shares.
             return answer(snapshot, *arguments, **options)
         with work_limit_for(snapshot).applied() as limit:
             report = answer(snapshot, *arguments, **options)
@@ -34,5 +42,5 @@ def with_work_limit(
 
 
 def work_limit_for(snapshot: Snapshot) -> WorkLimit:
-    """Return the work limit of one question about this cluster."""
+    """Return a new work limit, which grows with the number of pods and nodes in the cluster."""
     return WorkLimit(len(snapshot.all(Pod)) + len(snapshot.all(Node)))

@@ -1,4 +1,10 @@
-"""One case of `--each`: its simulations, and what they show about each workload."""
+"""Simulates one case of `--each`, and lists what it does to each workload.
+
+With `--each`, every node or zone is drained or fails on its own, and each such run is a "case". A
+blocked drain stops at its first blocker and hides any others. It is therefore simulated in
+"stages": first as the user asked, and then again with the flags that kubectl lacked or without the
+PodDisruptionBudgets that blocked it.
+"""
 
 from __future__ import annotations
 
@@ -29,87 +35,103 @@ from kschedx.output.reports.what_if import FragileWorkload, NodeCase
 from kschedx.replay.simulate.effect import Effect
 from kschedx.replay.simulate.scenario import Scenario
 
-_ROUTINE: Final = (BlockReason.DAEMON_SET, BlockReason.LOCAL_DATA)
-"""The refusals of kubectl that nearly every node meets, so that they say nothing about it."""
-_MAX_BLOCKERS: Final = 10
+_ROUTINE_REFUSALS: Final = (BlockReason.DAEMON_SET, BlockReason.LOCAL_DATA)
+"""The refusals of kubectl that nearly every node meets, so that they say nothing about one node."""
+_MAX_STAGES: Final = 10
+"""The most stages in which one drain is simulated."""
 
 
 class Case(Record):
     """The drain or the failure of some nodes."""
 
     name: str
+    """The name of the node, or the label value that the nodes share."""
     nodes: tuple[str, ...]
     scenario: Scenario
     domain: str = ""
+    """What `name` is the name of, such as "zone"; empty for a node."""
 
     @property
     def key(self) -> tuple[str, str]:
         return self.domain, self.name
 
     def stages(self) -> Iterator[ChangeResult]:
-        """Assess the case. A blocked drain is assessed again without each blocker in turn."""
-        # With caches of its own, each case gets the answer that it gets alone.
+        """Yield the result of the case. For a blocked drain, go on without each blocker in turn."""
+        # With caches of its own, a case's result does not depend on the cases that ran before it.
         plane = self.scenario.control_plane.with_separate_caches()
-        scenario: Scenario | None = replace(self.scenario, control_plane=plane)
-        for _ in range(_MAX_BLOCKERS):
-            if scenario is not None:
-                # Without some budgets, only what else blocks the drain is of interest.
-                options = AssessmentOptions(
-                    explains=1, samples=scenario.snapshot is self.scenario.snapshot
-                )
-                yield (result := assess(scenario, options))
-                scenario = _without_first_blocker(result)
+        scenario: Scenario = replace(self.scenario, control_plane=plane)
+        for _ in range(_MAX_STAGES):
+            # Without some budgets, only what else blocks the drain is of interest, so further
+            # orders of events need not be sampled.
+            has_all_budgets = scenario.snapshot is self.scenario.snapshot
+            result = assess(scenario, AssessmentOptions(explains=1, samples=has_all_budgets))
+            yield result
+            next_stage = _without_first_blocker(result)
+            if next_stage is None:
+                return
+            scenario = next_stage
 
     def simulate(self) -> SimulatedCase:
+        """Simulate all stages of the case, with a work limit of its own."""
         with work_limit_for(self.scenario.snapshot).applied():
             stages = list(self.stages())
-            flags = {NEEDED_OPTION[why] for each in stages for why in _routine_refusals(each)}
-            telling = [each for each in stages if not _routine_refusals(each)] or stages
-            found = tuple(each for stage in telling for each, _ in self._workloads(stage))
+            flags = {
+                NEEDED_OPTION[reason] for stage in stages for reason in _routine_refusals(stage)
+            }
+            # A stage in which kubectl only lacks a routine flag shows nothing about the workloads.
+            informative = [stage for stage in stages if not _routine_refusals(stage)] or stages
+            entries = tuple(
+                entry for stage in informative for entry, _ in self._fragile_workloads(stage)
+            )
             return SimulatedCase(
                 self._report(stages[0]),
-                telling[0].assessment,
-                found,
+                informative[0].assessment,
+                entries,
                 frozenset(flags),
-                tuple(grace_rows(telling[0])),
-                telling[0].ends_well,
+                tuple(grace_rows(informative[0])),
+                informative[0].ends_well,
             )
 
     def completed(
         self, wanted: Sequence[FragileWorkload], *, with_fixes: bool
     ) -> list[FragileWorkload]:
-        """Simulate the case again, to find the causes and first fixes of these workloads."""
-        found = {identity_of(each): each for each in wanted}
-        open_keys = set(found)
-        for_all_blockers = None
-        for stage in (each for each in self.stages() if not _routine_refusals(each)):
-            for each, risk in self._workloads(stage):
-                key = identity_of(each)
-                blocks = each.fragility is Fragility.BLOCKS
-                if key not in open_keys or each.fragility is not found[key].fragility:
+        """Return the `wanted` entries with their causes and first fixes, by simulating again."""
+        entries = {identity_of(entry): entry for entry in wanted}
+        remaining_keys = set(entries)
+        fix_for_all_blockers = None
+        informative_stages = (stage for stage in self.stages() if not _routine_refusals(stage))
+        for stage in informative_stages:
+            for entry, risk in self._fragile_workloads(stage):
+                key = identity_of(entry)
+                blocks = entry.fragility is Fragility.BLOCKS
+                if key not in remaining_keys or entry.fragility is not entries[key].fragility:
                     continue
-                open_keys.remove(key)
+                remaining_keys.remove(key)
                 with work_limit_for(self.scenario.snapshot).applied():
-                    with_cause = each.risk if risk.cause else explained(each.risk, stage)
-                    fix = for_all_blockers if blocks else None
+                    risk_with_cause = entry.risk if risk.cause else explained(entry.risk, stage)
+                    fix = fix_for_all_blockers if blocks else None
                     if with_fixes and fix is None:
                         fix = first_fix(stage, risk)
+                # If a single edit lets the whole drain complete, it fixes the later blockers too.
                 if blocks and fix and fix.complete and len(fix.edits) == 1:
-                    for_all_blockers = fix  # the drain completes with it
-                found[key] = replace(found[key], risk=with_cause, option=fix)
-            if not open_keys:
+                    fix_for_all_blockers = fix
+                entries[key] = replace(entries[key], risk=risk_with_cause, option=fix)
+            if not remaining_keys:
                 break
-        return list(found.values())
+        return list(entries.values())
 
-    def _workloads(self, stage: ChangeResult) -> Iterator[tuple[FragileWorkload, Risk]]:
-        """Yield the entries of the list that a stage shows, each with its risk in that stage."""
+    def _fragile_workloads(self, stage: ChangeResult) -> Iterator[tuple[FragileWorkload, Risk]]:
+        """Yield an entry for each workload that a stage puts at risk, with the stage's own risk."""
+        # Once budgets were removed, the harm to workloads is not real, and only blockers count.
         has_all_budgets = stage.worst.scenario.snapshot is self.scenario.snapshot
         risks = stage.assessment.risks if has_all_budgets else stage.risks_of(DRAIN)
-        for risk in risks[:1] if stage.worst.world.stopped_because else risks:  # the rest follows
+        # If the control plane has stopped, the other risks only follow from that.
+        relevant_risks = risks[:1] if stage.worst.world.stopped_because else risks
+        for risk in relevant_risks:
             fragility = fragility_of(risk, stage.worst.world)
             if has_all_budgets or fragility is Fragility.BLOCKS:
-                for named in _with_refused_pods(risk, stage):
-                    yield FragileWorkload(fragility, named, (self.name,), self.domain), risk
+                for named_risk in _split_by_refused_pod(risk, stage):
+                    yield FragileWorkload(fragility, named_risk, (self.name,), self.domain), risk
 
     def harmless_report(self, effects: tuple[Effect, ...], assessment: Assessment) -> NodeCase:
         """Return the report for a case in which every workload gets its pods back."""
@@ -129,6 +151,7 @@ class Case(Record):
             cause = ": ".join(filter(None, (summary.place, summary.reason or assessment.reason)))
             if outcome is ChangeOutcome.COMPLETES and assessment.risks:
                 cause = assessment.risks[0].clause
+            # Without the node's name, the same cause reads the same in all cases.
             cause = re.sub(rf"(?<![\w./-]){re.escape(self.name)}(?![\w/-])", "the node", cause)
         return NodeCase(
             self.name, self.nodes, outcome, cause, result.effects, assessment, self.domain
@@ -136,53 +159,61 @@ class Case(Record):
 
 
 class SimulatedCase(Record):
-    """What one case shows."""
+    """The result of one case."""
 
     report: NodeCase
+    """The result of the case exactly as the user asked for it."""
     assessment: Assessment
-    """The assessment once kubectl has `missing_flags`."""
+    """The risks and doubts of the case once kubectl has `missing_flags`."""
     workloads: tuple[FragileWorkload, ...]
     missing_flags: frozenset[str]
+    """The routine flags that kubectl lacks for this node, such as --ignore-daemonsets."""
     rows: tuple[Row, ...] = ()
-    """The rows on what its times assume."""
+    """The notes on what the reported times assume."""
     ends_well: bool = False
-    """Whether only doubts keep it from being OK."""
+    """Whether the verdict would be OK, were it not for something that could not be checked."""
 
 
 def identity_of(entry: FragileWorkload) -> object:
-    """Return what an entry is about: a workload, or else something like the control plane."""
+    """Return a key for what an entry is about: a workload, or something like the control plane."""
     return entry.risk.workload or entry.risk.clause
 
 
-def _blocked(result: ChangeResult) -> Sequence[UnevictedPod]:
+def _blocked_pods(result: ChangeResult) -> Sequence[UnevictedPod]:
+    """Return the pods that a stuck drain cannot evict; empty if the case is no stuck drain."""
     blockers = result.drain.blockers if result.drain else None
     return blockers.stuck.all_blocked if blockers else ()
 
 
 def _routine_refusals(result: ChangeResult) -> set[BlockReason]:
-    return {each.why for each in _blocked(result)}.intersection(_ROUTINE)
+    return {blocked.why for blocked in _blocked_pods(result)}.intersection(_ROUTINE_REFUSALS)
 
 
-def _with_refused_pods(risk: Risk, stage: ChangeResult) -> Iterator[Risk]:
-    """Yield the risk. If kubectl refuses the node, yield it for each pod that is the reason."""
+def _split_by_refused_pod(risk: Risk, stage: ChangeResult) -> Iterator[Risk]:
+    """Yield the risk. If kubectl refuses the node, yield a copy for each pod that it refuses."""
     if risk.code is not RiskCode.REFUSED:
         yield risk
         return
-    for each in _blocked(stage):
-        name = ObjectName.of(each.pod.pod)
-        yield replace(risk, workload=name, cause=refusal_without_option(each.why) or risk.cause)
+    for blocked in _blocked_pods(stage):
+        name = ObjectName.of(blocked.pod.pod)
+        yield replace(risk, workload=name, cause=refusal_without_option(blocked.why) or risk.cause)
 
 
 def _without_first_blocker(result: ChangeResult) -> Maintenance | None:
-    """Return the drain with the flags that it lacks, or without the budgets that stop it."""
+    """Return the next stage: the drain with the flags it lacks, or without the blocking budgets.
+
+    Return None if the drain is not blocked, or if neither of the two would change anything.
+    """
     blockers = result.drain.blockers if result.drain else None
     if blockers is None:
         return None
-    plan = blockers.stuck.maintenance
+    drain = blockers.stuck.maintenance
     refusals = _routine_refusals(result)
-    budgets = [key for each in blockers.with_options.blocked[:1] for key in each.budgets]
+    blocked_despite_flags = blockers.with_options.blocked
+    budgets = list(blocked_despite_flags[0].budgets) if blocked_despite_flags else []
     if budgets and not refusals:
-        unblocked = without_budgets(plan, budgets)
-        return None if unblocked.snapshot is plan.snapshot else unblocked
-    options = plan.options.accepting(refusals or {each.why for each in _blocked(result)})
-    return None if options == plan.options else replace(plan, options=options)
+        unblocked = without_budgets(drain, budgets)
+        return None if unblocked.snapshot is drain.snapshot else unblocked
+    reasons = refusals or {blocked.why for blocked in _blocked_pods(result)}
+    options = drain.options.accepting(reasons)
+    return None if options == drain.options else replace(drain, options=options)

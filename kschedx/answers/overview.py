@@ -1,7 +1,9 @@
-"""The order of an overview's rows.
+"""Orders the rows of the overview, so that what hurts most comes first.
 
-The largest incident comes first. Workloads without a Ready pod and pods of a high priority follow,
-and what has waited for about a day or more comes last.
+The overview is the answer of `kschedx why` without a target. It has one row for each cause that
+keeps pods from running, such as "pool spot is full". The largest current problem comes first.
+Workloads without a Ready pod and pods of a high priority follow, and what has waited for about a
+day or more comes last. A "service" here is a workload that should always run, unlike a Job.
 """
 
 from collections import Counter
@@ -28,136 +30,185 @@ from kschedx.output.reports.overview import OverviewRow
 from kschedx.output.reports.why import WhyReport
 
 _OLD_SECONDS: Final = 20 * 3600
-"""Nobody has missed a pod that has waited since yesterday, so it is not today's incident."""
-_FAULTS: Final = (("ReplicaFailure", "True"), ("Progressing", "False"))
-"""The conditions that say since when a workload lacks pods or is stuck."""
+"""After this wait, a pod is old: nobody has missed it since yesterday, so it is not urgent."""
+_FAULT_CONDITIONS: Final = (("ReplicaFailure", "True"), ("Progressing", "False"))
+"""The type and status of the conditions that say since when a workload lacks pods or is stuck."""
 _CRITICAL_WEIGHT: Final = 3
-"""How many other pods one of a critical row counts as, in the size of an incident."""
+"""The factor on the size of a row whose first workload has a high priority and is down."""
 _MIN_SIZE_OF_OUTAGE: Final = 5
-"""How many pods a service that is down, or a fault behind several workloads, counts as at least."""
+"""The least size of a row with a service that is down, or with a fault that workloads share."""
 _SAMPLED_NODES: Final = 200
+"""The number of nodes whose pods are looked at to find the usual priority."""
 
 
 class _Urgency(NamedTuple):
-    """The key that sorts what hurts most to the front."""
+    """A sort key that puts the most urgent pod or row first."""
 
     is_old: bool
     signs: int
-    """The negative number of these signs: a service has no Ready pod, and a priority is high."""
+    """Minus the number of warning signs, from 0 to -2, so that more of them sort first.
+
+    The signs are that a service has no Ready pod, and that the priority is higher than usual.
+    """
 
 
 def with_overview(report: WhyReport, replays: AllReplays) -> WhyReport:
-    """Return the report with its overview. That of a workload keeps the order of its answers."""
+    """Return the report with its `overview` rows, ranked and with remedies for the first ones.
+
+    If the question was about one workload or pod, the rows keep their order and get no remedies.
+    """
     rows = tuple(with_placed_count(row, replays) for row in report.unranked_rows)
     if not rows or report.featured_explanation is not None or report.admission is not None:
         return replace(report, overview=rows)
     ranking = _Ranking(replays.any_cluster)
-    by_urgency = [row for _, row in sorted(map(ranking.rank, rows), key=lambda pair: pair[0])]
+    keys_and_rows = sorted(map(ranking.rank, rows), key=lambda key_and_row: key_and_row[0])
+    by_urgency = [row for _, row in keys_and_rows]
+    # An incident joins the rows that have the same fault behind them, such as a lost zone.
     joined = with_incidents(by_urgency, replays.any_cluster)
-    first = max(joined, key=lambda row: (_size(row), bool(_size(row) and row.incident)))
-    others = (row for row in joined if row is not first)
-    rows = (_with_workload_target(first, replays.snapshot), *others)
+    # The largest row moves to the front. Of equally large rows, an incident wins.
+    largest = max(joined, key=lambda row: (_size(row), bool(_size(row) and row.incident)))
+    others = (row for row in joined if row is not largest)
+    rows = (_with_workload_target(largest, replays.snapshot), *others)
     return replace(report, overview=with_remedies(rows, replays))
 
 
 def _size(row: OverviewRow) -> int:
-    """Return the number of pods that count as today's incident. A wait that ends is none."""
-    lasting = (e for e in row.explanations if e.situation.finding or e.stuck)
-    is_passing = row.explanations and all(each.solves_itself for each in lasting)
-    if row.is_old or is_passing or _is_effect(row):
+    """Return the weight of a row as a current problem, which is roughly its number of pods.
+
+    It is 0 if the row is old, ends by itself, or only follows from another row.
+    """
+    problems = (
+        explanation
+        for explanation in row.explanations
+        if explanation.situation.finding or explanation.stuck
+    )
+    ends_by_itself = row.explanations and all(problem.solves_itself for problem in problems)
+    if row.is_old or ends_by_itself or _waits_for_other_pods(row):
         return 0
     size = max(row.pod_count, 1) * (_CRITICAL_WEIGHT if row.is_critical else 1)
     return max(size, _MIN_SIZE_OF_OUTAGE) if row.down or row.incident else size
 
 
-def _is_effect(row: OverviewRow) -> bool:
+def _waits_for_other_pods(row: OverviewRow) -> bool:
     """Return whether the pods' init container waits for other pods, which are the root cause."""
-    return any(each.diagnosis.facts.get("waits_for") for each in row.explanations[:1])
+    if not row.explanations:
+        return False
+    return bool(row.explanations[0].diagnosis.facts.get("waits_for"))
 
 
 def _with_workload_target(row: OverviewRow, snapshot: Snapshot) -> OverviewRow:
-    """Name the row's first workload as a target, if `why` finds it and only this cause in it."""
-    keys = {pod.key for pod in pods_of_row(row, snapshot)}
-    for owner in row.owners[:1] if keys else ():
-        target = f"{owner.kind.lower()}/{owner.key}"
-        with suppress(KschedxError):  # the snapshot may lack the workload
-            item = find_target(snapshot, target, None)
-            pods = pods_of(snapshot, item) if isinstance(item, Workload) else ()
-            pending = {pod.key for pod in pods if pod.pending}
-            if row.target in pending and pending <= keys:
-                return replace(row, workload_target=target)
+    """Let the row suggest `kschedx why` for its first workload, instead of for one of its pods.
+
+    That is done only if all Pending pods of the workload are in this row, so that the workload's
+    answer is about the same cause.
+    """
+    pods_in_row = {pod.key for pod in pods_of_row(row, snapshot)}
+    if not pods_in_row or not row.owners:
+        return row
+    owner = row.owners[0]
+    target = f"{owner.kind.lower()}/{owner.key}"
+    with suppress(KschedxError):  # the snapshot may lack the workload
+        workload = find_target(snapshot, target, None)
+        pods = pods_of(snapshot, workload) if isinstance(workload, Workload) else ()
+        pending = {pod.key for pod in pods if pod.pending}
+        if row.target in pending and pending <= pods_in_row:
+            return replace(row, workload_target=target)
     return row
 
 
 class _Ranking:
+    """Works out how urgent each row of an overview is."""
+
     def __init__(self, cluster: ClusterView) -> None:
         self._cluster = cluster
         self._snapshot = cluster.snapshot
 
     def rank(self, row: OverviewRow) -> tuple[tuple[object, ...], OverviewRow]:
-        """Return the row's place, and the row with its age and its most urgent workload first."""
-        if (state := row.faulty) is not None:
-            is_down = not self._has_ready_pod(state.namespace, state.kind, state.name)
-            signs = -(is_down and _is_service(state.kind))
-            since = self._age_of_fault(ObjectIdentity(state.kind, state.namespace, state.name))
-            urgency = _Urgency(since >= _OLD_SECONDS and not row.owners[1:], signs)
-            row = replace(row, is_old=urgency.is_old, down=self._down(row.owners))
-            return (urgency, False, -max(row.pod_count, 1), 0), row
+        """Return the row's sort key, and the row with its ages and its most urgent workload first.
+
+        The key has the urgency, whether the row only follows from another, minus the number of
+        pods, and the age of the youngest pod.
+        """
+        # Such a row is about a workload itself, for example one whose pods cannot be created.
+        if (workload := row.faulty) is not None:
+            is_down = not self._has_ready_pod(workload.namespace, workload.kind, workload.name)
+            signs = -1 if is_down and _is_service(workload.kind) else 0
+            identity = ObjectIdentity(workload.kind, workload.namespace, workload.name)
+            is_old = self._age_of_fault(identity) >= _OLD_SECONDS and len(row.owners) <= 1
+            row = replace(row, is_old=is_old, down=self._down_services(row.owners))
+            return (_Urgency(is_old, signs), False, -max(row.pod_count, 1), 0), row
+
         pods = sorted(pods_of_row(row, self._snapshot), key=self._urgency)
         if not pods:
             return (_Urgency(is_old=False, signs=0), False, -row.pod_count, 0), row
-        by_owner: dict[ObjectName, list[int]] = {}
+        ages_by_owner: dict[ObjectName, list[int]] = {}
         for pod in pods:
-            own = by_owner.setdefault(top_workload(pod, self._snapshot), [])
-            own += [] if (age := self._age(pod)) is None else [age]
-        ages = [age for own in by_owner.values() for age in own]
-        lacks_status = any(each.lacks_status for each in row.explanations)
+            owner_ages = ages_by_owner.setdefault(top_workload(pod, self._snapshot), [])
+            if (age := self._age(pod)) is not None:
+                owner_ages.append(age)
+        all_ages = [age for ages in ages_by_owner.values() for age in ages]
+        # Without a status, the input does not show whether any pod is Ready.
+        lacks_status = any(explanation.lacks_status for explanation in row.explanations)
         row = replace(
             row,
-            owners=tuple(by_owner),
+            owners=tuple(ages_by_owner),
             target=pods[0].key,
-            waited_seconds=max(ages, default=None),
-            shortest_wait=min((max(own) for own in by_owner.values() if own), default=None),
-            down=() if lacks_status else self._down(by_owner),
+            waited_seconds=max(all_ages, default=None),
+            shortest_wait=min((max(ages) for ages in ages_by_owner.values() if ages), default=None),
+            down=() if lacks_status else self._down_services(ages_by_owner),
         )
-        is_effect = _is_effect(row)
+        is_effect = _waits_for_other_pods(row)
         urgency = self._urgency(pods[0])
-        row = replace(row, is_old=urgency.is_old, is_critical=urgency.signs < -1)
-        urgency = urgency._replace(signs=0) if is_effect else urgency
-        return (urgency, is_effect, -row.pod_count, min(ages, default=0)), row
+        has_both_signs = urgency.signs < -1
+        row = replace(row, is_old=urgency.is_old, is_critical=has_both_signs)
+        if is_effect:  # It must not come before the row with the root cause.
+            urgency = urgency._replace(signs=0)
+        return (urgency, is_effect, -row.pod_count, min(all_ages, default=0)), row
 
-    def _down(self, owners: Iterable[ObjectName]) -> tuple[ObjectName, ...]:
-        """Return the services without a Ready pod. An excerpt may lack their other pods."""
-        return tuple(
-            each
-            for each in (() if self._snapshot.unknown else owners)
-            if each.kind != BARE_POD and _is_service(each.kind)
-            if self._snapshot.read(Pod, each.namespace)
-            if not self._has_ready_pod(each.namespace, each.kind, each.name)
-        )
+    def _down_services(self, owners: Iterable[ObjectName]) -> tuple[ObjectName, ...]:
+        """Return the services among `owners` that are known to have no Ready pod."""
+        # Partial input, such as pasted text, may simply lack the Ready pods.
+        if self._snapshot.unknown:
+            return ()
+        down = []
+        for owner in owners:
+            if owner.kind == BARE_POD or not _is_service(owner.kind):
+                continue
+            were_pods_read = self._snapshot.read(Pod, owner.namespace)
+            if were_pods_read and not self._has_ready_pod(owner.namespace, owner.kind, owner.name):
+                down.append(owner)
+        return tuple(down)
 
     def _age(self, pod: Pod) -> int | None:
+        """Return the seconds since the pod was created; None if that is unknown."""
         return age_of(pod.metadata.creation_timestamp, self._cluster.calendar)
 
     def _age_of_fault(self, workload: ObjectIdentity) -> int:
         """Return the seconds since the workload's controller reported its fault; 0 if unknown."""
         item = find_object(workload, self._snapshot)
         conditions = item.conditions if isinstance(item, Workload) else ()
-        times = (c.last_transition_time for c in conditions if (c.type, c.status) in _FAULTS)
+        times = (
+            condition.last_transition_time
+            for condition in conditions
+            if (condition.type, condition.status) in _FAULT_CONDITIONS
+        )
         return age_of(max(filter(None, times), default=None), self._cluster.calendar) or 0
 
     def _urgency(self, pod: Pod) -> _Urgency:
-        top = top_controller_of(pod, self._snapshot)
+        controller = top_controller_of(pod, self._snapshot)
         is_down = (
-            top is not None
-            and _is_service(top.kind)
-            and not self._has_ready_pod(pod.namespace, top.kind, top.name)
+            controller is not None
+            and _is_service(controller.kind)
+            and not self._has_ready_pod(pod.namespace, controller.kind, controller.name)
         )
         is_important = (pod.spec.priority or 0) > self._usual_priority
-        return _Urgency((self._age(pod) or 0) >= _OLD_SECONDS, -(is_down + is_important))
+        is_old = (self._age(pod) or 0) >= _OLD_SECONDS
+        return _Urgency(is_old, signs=-(is_down + is_important))
 
     def _has_ready_pod(self, namespace: str, kind: str, name: str) -> bool:
-        return (kind, name) in self._cluster.cached_for_pods(_with_ready_pods, namespace)
+        return (kind, name) in self._cluster.cached_for_pods(
+            _controllers_with_ready_pods, namespace
+        )
 
     @cached_property
     def _usual_priority(self) -> int:
@@ -173,9 +224,12 @@ def _is_service(kind: str) -> bool:
     return not pod_owner_kind(kind).runs_to_completion
 
 
-def _with_ready_pods(cluster: ClusterView, namespace: str) -> set[tuple[str, str]]:
+def _controllers_with_ready_pods(cluster: ClusterView, namespace: str) -> set[tuple[str, str]]:
     """Return the kind and name of each top controller in the namespace that has a Ready pod."""
     placed = (view.pod for pods in cluster.pods_in_namespace(namespace).values() for view in pods)
-    examples = {pod.metadata.owner_references: pod for pod in placed if pod.ready}
-    tops = (top_controller_of(pod, cluster.snapshot) for pod in examples.values())
-    return {(top.kind, top.name) for top in tops if top is not None}
+    # Pods with the same owners have the same top controller, so one lookup serves them all.
+    pod_by_owners = {pod.metadata.owner_references: pod for pod in placed if pod.ready}
+    controllers = (top_controller_of(pod, cluster.snapshot) for pod in pod_by_owners.values())
+    return {
+        (controller.kind, controller.name) for controller in controllers if controller is not None
+    }

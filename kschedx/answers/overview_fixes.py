@@ -1,9 +1,15 @@
-"""Gives an overview its fixes: fix 1 in the most urgent rows, and all for an only cause."""
+"""Adds fixes to the overview, which `kschedx why` prints when it has no target.
 
-from collections.abc import Callable
+The overview has one row for each cause that keeps pods from running. A row's fixes come from the
+full answer of `why` for one of its pods or workloads, which is costly. So only the most urgent rows
+get a fix, and only the best one. If there is just one cause, the full answer is shown.
+"""
+
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import Final
 
+from kschedx.advice.fix import Fix
 from kschedx.advice.problems.shared_pods import MAX_PODS_TO_SIMULATE, for_all_workloads
 from kschedx.answers.overview_remedies import pods_of_row
 from kschedx.answers.replay import AllReplays
@@ -22,95 +28,141 @@ from kschedx.output.reports.why import WhyReport
 AnswerFor = Callable[[str], WhyReport]
 """The function that answers `why` for a target, with fixes."""
 _URGENT_ROWS: Final = 3
+"""The number of rows that get a fix."""
 
 
 def with_fixes(report: WhyReport, replays: AllReplays, answer_for: AnswerFor) -> WhyReport:
-    """Return the overview with its fixes. No field that it has already changes its meaning."""
+    """Return the report with fixes in its overview, or with the full answer for an only cause."""
     first, *others = report.overview
     is_only_cause = not (others or report.names_namespace) and _has_answer(first, replays)
     if is_only_cause and not _needs_its_row(first) and (report.explanations or report.finding):
         return _with_full_answer(report, replays, answer_for)
     if len(replays.snapshot.all(Pod)) > MAX_PODS_TO_SIMULATE:
         return report
+
     rows = list(report.overview)
-    too_costly = set[ObjectName]()
-    # A single further row has room for its fix too.
-    for place, row in enumerate(rows[:_URGENT_ROWS] if rows[_URGENT_ROWS + 1 :] else rows):
-        # A remedy counts the pods of all the row's workloads.
+    # If only one row would be left without a fix, there is room for its fix too.
+    urgent_rows = rows[:_URGENT_ROWS] if len(rows) > _URGENT_ROWS + 1 else rows
+    costly_workloads = set[ObjectName]()
+    for position, row in enumerate(urgent_rows):
+        # A remedy covers all the row's workloads, which a fix for the first one would not.
         has_remedy = row.forecast is not None or row.fix_for_all is not None
-        if (has_remedy and row.owners[1:]) or not _has_answer(row, replays):
+        if (has_remedy and len(row.owners) > 1) or not _has_answer(row, replays):
             continue
-        if too_costly.intersection(row.owners[:1]):
+        if row.owners and row.owners[0] in costly_workloads:
             continue
-        fixed = row
+        row_with_fix = row
         with all_or_nothing(SearchKind.FIXES_OF_OVERVIEW) as search, suppress(KschedxError):
-            fixed = _with_fix(row, answer_for(row.target), replays)
-        if search.ran_out:  # the full answer may begin with another fix
-            too_costly.update(row.owners[:1])
-        else:
-            rows[place] = fixed
+            row_with_fix = _with_fix(row, answer_for(row.target), replays)
+        # A search that hit the work limit may have missed the best fix. Show none, rather than one
+        # that differs from the first fix of the full answer.
+        if not search.ran_out:
+            rows[position] = row_with_fix
+        elif row.owners:
+            costly_workloads.add(row.owners[0])
     return replace(report, overview=tuple(rows))
 
 
-def _with_fix(row: OverviewRow, full: WhyReport, replays: AllReplays) -> OverviewRow:
-    """Add fix 1 of the first workload, and for several workloads its first fix that helps."""
-    # The workload may also have Pending pods, whose fixes come first and belong to another row.
-    own = full.creation_fixes if row.faulty and not row.explanations else None
-    fixes = own.items if own and own.items else full.numbered_fixes
+def _with_fix(row: OverviewRow, full_answer: WhyReport, replays: AllReplays) -> OverviewRow:
+    """Return the row with the best fix from the full answer for its first workload.
+
+    If the row has several workloads, the first fix that a replay has confirmed is also extended to
+    all of them, unless a repair of the cause comes before it.
+    """
+    # A workload whose pods cannot be created may also have Pending pods. Their fixes come first in
+    # the full answer, but belong to another row.
+    creation_fixes = full_answer.creation_fixes if row.faulty and not row.explanations else None
+    if creation_fixes and creation_fixes.items:
+        fixes: Sequence[Fix] = creation_fixes.items
+    else:
+        fixes = full_answer.numbered_fixes
     row = replace(row, fix=next(iter(fixes), None))
-    helping = (fix for fix in fixes if fix.replayed or fix.repairs_cause)
-    fix = next(helping, None) if row.owners[1:] else None
-    if fix is None or not fix.replayed or not (pods := pods_of_row(row, replays.snapshot)):
+    if len(row.owners) <= 1:
         return row
-    return replace(row, fix_for_all=for_all_workloads(fix, pods, replays.of(pods[0]).outcomes))
+    helpful = next((fix for fix in fixes if fix.replayed or fix.repairs_cause), None)
+    if helpful is None or not helpful.replayed:
+        return row
+    pods = pods_of_row(row, replays.snapshot)
+    if not pods:
+        return row
+    return replace(row, fix_for_all=for_all_workloads(helpful, pods, replays.of(pods[0]).outcomes))
 
 
 def _needs_its_row(row: OverviewRow) -> bool:
-    """Return whether one workload's answer would hide an outage, victims or a lack of room."""
+    """Return whether the full answer for one workload would hide part of the row's problem.
+
+    That is so in an outage, and if several workloads compete for room or preempt other pods.
+    """
     if row.incident is not None and row.incident.kind.is_outage:
         return True
-    lacks = filter(None, (each.lacking_room for each in row.explanations))
-    is_shared = row.placed_count is not None or any(lack.preempts for lack in lacks)
-    return is_shared and len(row.owners) > 1
+    shortages = filter(None, (explanation.lacking_room for explanation in row.explanations))
+    fit_only_alone = row.placed_count is not None
+    affect_others = fit_only_alone or any(shortage.preempts for shortage in shortages)
+    return affect_others and len(row.owners) > 1
 
 
 def _has_answer(row: OverviewRow, replays: AllReplays) -> bool:
-    """Return whether `why` answers for the row's target. A gang of Volcano has its own report."""
+    """Return whether `answer_for` works for the row. A Volcano pod has another kind of report."""
     pod = replays.snapshot.get(Pod, row.target)
     return pod is None or not replays.of(pod).is_batch
 
 
 def _with_full_answer(report: WhyReport, replays: AllReplays, answer_for: AnswerFor) -> WhyReport:
-    (row,), snapshot = report.overview, replays.snapshot
+    """Add the full answer for the first workload of the overview's only row."""
+    (row,) = report.overview
+    snapshot = replays.snapshot
     pods = pods_of_row(row, snapshot)
-    own = [pod for pod in pods if top_workload(pod, snapshot) == row.owners[0]]
-    top = top_controller_of(own[0], snapshot) if own[1:] else None
-    workload = [f"{top.kind.lower()}/{own[0].namespace}/{top.name}"] if top else []
-    for target in (*workload, row.target):
+    workload_pods = [pod for pod in pods if top_workload(pod, snapshot) == row.owners[0]]
+    # If the workload has several Pending pods, ask about the workload, and else about its pod.
+    targets = [row.target]
+    if len(workload_pods) > 1:
+        first_pod = workload_pods[0]
+        if controller := top_controller_of(first_pod, snapshot):
+            targets.insert(0, f"{controller.kind.lower()}/{first_pod.namespace}/{controller.name}")
+    for target in targets:
         with suppress(KschedxError):  # the snapshot may lack the workload
-            return _merged(report, answer_for(target), target, len(pods) - len(own))
+            return _merge_full_answer(
+                report, answer_for(target), target, len(pods) - len(workload_pods)
+            )
     return report
 
 
-def _merged(report: WhyReport, full: WhyReport, target: str, other_pods: int) -> WhyReport:
-    """Return the overview with the full answer, whose fixes its own explanations get too."""
-    (row,), notes = report.overview, (*report.note_rows, *full.note_rows)
-    if others := row.owners[1:]:
-        # A pod without a controller is named as its own workload.
-        is_counted = other_pods and any(owner.kind != BARE_POD for owner in others)
-        who = f"{format_count(other_pods, 'more pod')} of " if is_counted else ""
-        count = other_pods or len(others)
-        names = join_few_names(row.workloads[1:])
-        if report.explanations and all(each.lacks_status for each in report.explanations):
-            text = f"{who}{names} {inflect(count, 'has', 'have')} no status either"
-        else:
-            text = f"{who}{names} {inflect(count, 'waits', 'wait')} for the same reason"
-        notes = Row(Label.NOTE, text), *notes
-    fixes = {each.pod.key: each.fixes for each in full.explanations}
+def _merge_full_answer(
+    report: WhyReport, full_answer: WhyReport, target: str, other_pod_count: int
+) -> WhyReport:
+    """Return the report with the full answer for `target`, and with that answer's fixes.
+
+    `other_pod_count` is the number of the row's pods that belong to other workloads.
+    """
+    (row,) = report.overview
+    notes = (*report.note_rows, *full_answer.note_rows)
+    if len(row.owners) > 1:
+        notes = (Row(Label.NOTE, _describe_other_workloads(report, row, other_pod_count)), *notes)
+    fixes_by_pod = {
+        explanation.pod.key: explanation.fixes for explanation in full_answer.explanations
+    }
+    explanations = tuple(
+        replace(explanation, fixes=fixes_by_pod.get(explanation.pod.key))
+        for explanation in report.explanations
+    )
     return replace(
         report,
-        overview=(replace(row, target=target, fix=full.first_fix),),
-        explanations=tuple(replace(e, fixes=fixes.get(e.pod.key)) for e in report.explanations),
-        also_reported=full.also_reported,
-        full_answer=replace(full, note_rows=tuple(dict.fromkeys(notes))),
+        overview=(replace(row, target=target, fix=full_answer.first_fix),),
+        explanations=explanations,
+        also_reported=full_answer.also_reported,
+        full_answer=replace(full_answer, note_rows=tuple(dict.fromkeys(notes))),
     )
+
+
+def _describe_other_workloads(report: WhyReport, row: OverviewRow, pod_count: int) -> str:
+    """Return a note that the row's other workloads, with `pod_count` pods, are affected too."""
+    other_owners = row.owners[1:]
+    subject = join_few_names(row.workloads[1:])
+    # A pod without a controller is named as its own workload, so such pods need no count.
+    if pod_count and any(owner.kind != BARE_POD for owner in other_owners):
+        subject = f"{format_count(pod_count, 'more pod')} of {subject}"
+    count = pod_count or len(other_owners)
+    explanations = report.explanations
+    if explanations and all(explanation.lacks_status for explanation in explanations):
+        return f"{subject} {inflect(count, 'has', 'have')} no status either"
+    return f"{subject} {inflect(count, 'waits', 'wait')} for the same reason"

@@ -1,6 +1,8 @@
-"""The rows of an overview on trouble that leaves no pod Pending, such as a crash or a held drain.
+"""Notes on trouble that leaves no pod Pending: crashing pods, and drains that are held up.
 
-Without a word on it, "No pod is Pending" would read as health.
+`kschedx why` without a target prints an overview of the Pending pods. Without these notes, "No pod
+is Pending" would read as if the cluster were healthy. A `Row` is one labelled line of the answer,
+and a row that is a "detail" is shown only with --details.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -18,6 +20,7 @@ from kschedx.model.cluster.workload_progress import unready
 from kschedx.model.snapshot.snapshot import Snapshot
 
 _MAX_ROWS: Final = 3
+"""The most crashing pods, or cordoned nodes, that get a line of their own in the short answer."""
 
 
 def crashing_pods(pods: Sequence[Pod], replays: AllReplays) -> Iterator[tuple[str, Fault]]:
@@ -28,12 +31,19 @@ def crashing_pods(pods: Sequence[Pod], replays: AllReplays) -> Iterator[tuple[st
 
 
 def crash_rows(crashes: Mapping[str, Fault], *, has_others: bool) -> Iterator[Row]:
-    """Yield the rows on crashing pods. They are details if the overview `has_others` to list."""
+    """Yield the rows on crashing pods. `crashes` has the fault of each, by the pod's key.
+
+    `has_others` says that the overview has other problems to list. The rows are then details.
+    """
     listed = islice(crashes.items(), _MAX_ROWS)
     rows = [Row.of(Label.FOUND, fault.clause(f"pod {key}")) for key, fault in listed]
-    if others := list(crashes)[_MAX_ROWS:]:
-        more = f"{format_count(len(others), 'more pod')} {inflect(len(others), 'crashes', 'crash')}"
-        rows.append(Row(Label.FOUND, f"{more}: {join_few_names(others)}"))
+    if unlisted := list(crashes)[_MAX_ROWS:]:
+        count = len(unlisted)
+        text = (
+            f"{format_count(count, 'more pod')} {inflect(count, 'crashes', 'crash')}: "
+            f"{join_few_names(unlisted)}"
+        )
+        rows.append(Row(Label.FOUND, text))
     for row in rows:
         yield row.as_detail() if has_others else row
 
@@ -45,11 +55,14 @@ def nodes_held_by(pods: Sequence[Pod], snapshot: Snapshot) -> tuple[HeldNode, ..
 
 
 def held_node_rows(nodes: Sequence[HeldNode], *, has_others: bool) -> Iterator[Row]:
-    """Yield what holds each node, and the question that has the fixes for the first one."""
-    shown = 1 if has_others else _MAX_ROWS
-    for place, node in enumerate(nodes):
+    """Yield what blocks the drain of each cordoned node, and a command that finds fixes for one.
+
+    `has_others` says that the overview has other problems to list, so that fewer rows are shown.
+    """
+    shown_count = 1 if has_others else _MAX_ROWS
+    for position, node in enumerate(nodes):
         text = f"{node.name} is cordoned, and {node.clause}"
-        yield Row(Label.NODES, text, is_detail=place >= shown)
+        yield Row(Label.NODES, text, is_detail=position >= shown_count)
     if nodes:
         command = kschedx("simulate-drain", nodes[0].name, options=["--ignore-daemonsets"])
         yield Row(Label.CHECK, "", (command,), is_detail=has_others)

@@ -1,4 +1,10 @@
-"""What gives room to all pods of an overview's row, whichever workloads they belong to."""
+"""Finds what would make room for all pods in a row of the overview.
+
+The overview, which `kschedx why` prints without a target, has one row for each cause that keeps
+pods from running. A row may hold the pods of several workloads, so a fix for one of them is not
+enough. The "remedy" of a row is either a forecast of what happens if the user just waits, as for a
+preemption or a scale-up, or one fix for all its pods, such as more nodes.
+"""
 
 from collections.abc import Sequence
 from typing import Final
@@ -26,18 +32,19 @@ from kschedx.replay.engine.scheduler import Ability
 from kschedx.replay.simulate.outcome import Outcome
 
 _MAX_ROWS: Final = 10
-"""Only the first rows get a remedy, as each takes a simulation."""
+"""Only this many rows get a remedy, because each remedy takes a simulation."""
 
 
 def pods_of_row(row: OverviewRow, snapshot: Snapshot) -> list[Pod]:
-    """Return the Pending pods of a row, with its target first."""
+    """Return the Pending pods of a row. The pod that the row names as its `target` comes first."""
     keys = (pod.key for explanation in row.explanations for pod in explanation.pods)
     return [snapshot.all(Pod)[key] for key in sorted(keys, key=lambda key: key != row.target)]
 
 
 def with_placed_count(row: OverviewRow, replays: AllReplays) -> OverviewRow:
-    """Correct a row whose pods fit one by one, if they do not fit together."""
-    if row.pod_count == 1 or not any(e.situation is Situation.FITS_NOW for e in row.explanations):
+    """If the row's pods fit one by one but not together, say how many of them get a node."""
+    situations = (explanation.situation for explanation in row.explanations)
+    if row.pod_count == 1 or Situation.FITS_NOW not in situations:
         return row
     outcome = _simulate((), pods_of_row(row, replays.snapshot), replays)
     if outcome is None or outcome.not_checked or outcome.placed == outcome.waiting:
@@ -52,60 +59,81 @@ def with_remedies(rows: Sequence[OverviewRow], replays: AllReplays) -> tuple[Ove
 
 
 def _with_remedy(row: OverviewRow, replays: AllReplays) -> OverviewRow:
+    """Return the row with a forecast or with a fix for all its pods, if either applies."""
     if not row.explanations or row.fix_for_all is not None:
         return row
-    first = row.explanations[0]
+    explanation = row.explanations[0]
     pods = pods_of_row(row, replays.snapshot)
-    if not first.was_replayed and replays.snapshot.unknown:
-        manual = Proposals(investigate(replays.of(pods[0]).evidence(pods[0]))).manual_steps
-        fixes = advise(ManualProblem([step for step in manual if not step.saves_input]))
+    if not explanation.was_replayed and replays.snapshot.unknown:
+        # Partial input, such as pasted text, allows no simulation. Only manual advice is possible.
+        investigation = investigate(replays.of(pods[0]).evidence(pods[0]))
+        manual_steps = Proposals(investigation).manual_steps
+        fixes = advise(ManualProblem([step for step in manual_steps if not step.saves_input]))
         return replace(row, fix_for_all=next(iter(fixes.items), None))
-    lack = first.lacking_room
-    scale_up = first.scale_up
-    if lack is None and row.placed_count is None:
-        return row
-    if lack is not None and lack.has_cordon:
-        return row  # the obvious fix is to uncordon
-    if lack is not None and (lack.preempts or lack.gets_new_node):
+    shortage = explanation.lacking_room
+    scale_up = explanation.scale_up
+    if shortage is None and row.placed_count is None:
+        return row  # The pods do not lack room.
+    if shortage is not None and shortage.has_cordon:
+        return row  # The obvious fix is to uncordon.
+    if shortage is not None and (shortage.preempts or shortage.gets_new_node):
         return replace(row, forecast=_forecast(row, pods, replays))
+    # Adding nodes by hand is no remedy if Karpenter manages them, or if something other than a
+    # size limit holds the autoscaler back.
     if scale_up is not None and (
         scale_up.autoscaler == KARPENTER or scale_up.obstacle not in (None, Obstacle.LIMIT)
     ):
-        return row  # a node that is added by hand is no remedy then
+        return row
     return replace(row, fix_for_all=_fix_for_all(row, pods, replays))
 
 
 def _forecast(row: OverviewRow, pods: Sequence[Pod], replays: AllReplays) -> Forecast:
-    """Return what waiting does for the pods. Without a simulation, the first stands for all."""
-    first = row.explanations[0]
-    is_stuck = any(lead.outlook for lead in first.diagnosis.leads if lead.in_headline)
-    own = None if is_stuck else first.waiting_outcome
-    # Only the workload's own simulation follows its rollout beyond the pods that wait now.
-    stops_later = own and own.placed == len(pods) and not (own.best.reaches_goal or row.owners[1:])
-    outcome = _simulate((), pods, replays) if own and not stops_later else None
+    """Return what happens to the row's pods if the user just waits.
+
+    If the pods are not simulated together, the forecast for the first pod stands for all.
+    """
+    explanation = row.explanations[0]
+    # A lead with an outlook, such as a broken autoscaler, overrides what a simulation predicts.
+    is_stuck = any(lead.outlook for lead in explanation.diagnosis.leads if lead.in_headline)
+    workload_outcome = None if is_stuck else explanation.waiting_outcome
+    # The pods that wait now may all get nodes, and the rollout still stop later. Only the
+    # simulation of the workload itself shows that, so it is preferred.
+    stops_later = (
+        workload_outcome
+        and workload_outcome.placed == len(pods)
+        and not workload_outcome.best.reaches_goal
+        and len(row.owners) <= 1
+    )
+    outcome = _simulate((), pods, replays) if workload_outcome and not stops_later else None
     if outcome is None or (outlook := outlook_of(outcome)) is None:
-        if not first.diagnosis.rows:  # the short screen needs those of no other pod
-            pod = replays.snapshot.all(Pod)[first.pod.key]
-            first = replays.of(pod).explain(pod).explanation
+        # To save time, an overview's explanations may have been made without their rows.
+        if not explanation.diagnosis.rows:
+            pod = replays.snapshot.all(Pod)[explanation.pod.key]
+            explanation = replays.of(pod).explain(pod).explanation
         labels = Label.PREEMPTION, Label.THEN
-        rows = (each for each in first.diagnosis.rows if each.label in labels)
-        return Forecast(first.diagnosis.outlook, tuple(rows))
+        lines = tuple(line for line in explanation.diagnosis.rows if line.label in labels)
+        return Forecast(explanation.diagnosis.outlook, lines)
     wording = Wording(replays.any_cluster, "", pods[0])
     return Forecast((outlook.text,), tuple(eviction_rows(outcome, wording, Label.PREEMPTION)))
 
 
 def _fix_for_all(row: OverviewRow, pods: Sequence[Pod], replays: AllReplays) -> Fix | None:
+    """Search for new nodes or moves of pods that make room for the row; None if none is found."""
     replay = replays.of(pods[0])
+    # One search covers only the pods of one scheduler.
     pods = [pod for pod in pods if replays.of(pod) is replay]
     cluster = replay.cluster
     scheduler = replay.scheduler
     can_search = Ability.FILTER_NODE in scheduler.abilities and not replay.is_batch
+    # A cluster on one computer, such as kind or minikube, gains nothing from more nodes.
     if not can_search or is_one_computer(cluster):
         return None
-    problem = SharedProblem(pods, cluster, scheduler, replay.outcomes, not row.placed_count)
+    may_move_pods = not row.placed_count
+    problem = SharedProblem(pods, cluster, scheduler, replay.outcomes, may_move_pods)
     return next(iter(advise(problem).items), None)
 
 
 def _simulate(edits: Edits, pods: Sequence[Pod], replays: AllReplays) -> Outcome | None:
-    outcomes = replays.of(pods[0]).outcomes
-    return outcomes.of_group(edits, pods) if outcomes else None
+    """Simulate the pods together after the edits; None if their scheduler cannot be simulated."""
+    simulator = replays.of(pods[0]).outcomes
+    return simulator.of_group(edits, pods) if simulator else None

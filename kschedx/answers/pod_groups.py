@@ -1,4 +1,9 @@
-"""The `why` command's answer for a PodGroup, a Volcano Job or a queue."""
+"""The answer of `kschedx why` for a PodGroup, a Job or a queue of the batch scheduler Volcano.
+
+Volcano starts the pods of a PodGroup (a "gang") together or not at all, so one pod cannot be
+explained alone. This module replays one "session", in which Volcano decides about all queues and
+groups, and reports on the one that the user has named. A `Batch` is the result of such a session.
+"""
 
 from collections.abc import Iterator
 from typing import Self
@@ -44,21 +49,30 @@ def why_group_or_queue(
     if question.target is None or question.node is not None:
         return None
     try:
+        # The ordinary `why` explains the custom resources of operators.
         if find_resource(snapshot, question.target, question.namespace) is not None:
             return None
     except KschedxError:
-        return None  # `why` asks Kueue too, and else reports the error
+        return None  # The ordinary `why` looks among Kueue's jobs too, and else reports the error.
     name = question.target.partition("/")[2]
     kind = kind_meant(snapshot, question.target, question.namespace)
     if kind is not None and kind.source in GROUP_KINDS:
-        inner, slash, last = name.partition("/")
-        key = (last, inner) if slash else (name, question.namespace)
-        item = find_named(snapshot, kind, *key)
+        namespace = question.namespace
+        if "/" in name:  # The target is "KIND/NAMESPACE/NAME".
+            namespace, _, name = name.partition("/")
+        item = find_named(snapshot, kind, name, namespace)
         return _why_named(item, question, _Session.of(snapshot, setup, on_progress))
+    return _why_pod_in_group(snapshot, question.target, question, setup, on_progress)
+
+
+def _why_pod_in_group(
+    snapshot: Snapshot, target: str, question: WhyQuestion, setup: Setup, on_progress: OnProgress
+) -> PodGroupReport | None:
+    """Explain the PodGroup of the pod that `target` names; None if it names no waiting member."""
     if not snapshot.all(PodGroup):
         return None
     try:
-        pod = find_target(snapshot, question.target, question.namespace)
+        pod = find_target(snapshot, target, question.namespace)
     except KschedxError:
         return None
     if not isinstance(pod, Pod) or Ability.BATCH not in setup.scheduler_for(pod).abilities:
@@ -79,6 +93,7 @@ class _Session(Record):
 
     @classmethod
     def of(cls, snapshot: Snapshot, setup: Setup, on_progress: OnProgress) -> Self:
+        """Replay one session. Raises KschedxError if the snapshot lacks a kind that it needs."""
         scheduler = setup.batch_scheduler
         require_batch_kinds(snapshot)
         cluster = setup.view_of(snapshot, scheduler)
@@ -96,6 +111,7 @@ def _group_of_pod(pod: Pod, snapshot: Snapshot) -> PodGroup | None:
 def _why_named(
     item: Object, question: WhyQuestion, session: _Session
 ) -> PodGroupReport | QueueReport:
+    """Explain the Queue, PodGroup or Volcano Job that the user has named."""
     if isinstance(item, Queue):
         return _why_queue(session, item)
     if isinstance(item, PodGroup):
@@ -121,8 +137,9 @@ def _why_group(
     key = key_of(group)
     victims = scheduler.victims(key, cluster)
     explanation = explain_group(batch.groups[key], batch, cluster, victims, asked)
-    explanation = replace(explanation, leads=_leads(session, group, explanation))
+    explanation = replace(explanation, leads=_find_leads(session, group, explanation))
     fixes = None
+    # A group that waits for Volcano itself or for terminating pods gets advice without a search.
     if question.with_fixes and (step := gang_step(explanation)):
         fixes = advise(ManualProblem([step]))
     elif question.with_fixes and explanation.state.finding:
@@ -145,23 +162,30 @@ def _why_group(
         queue=None if queue is None else QueueRow.of(queue),
         fixes=fixes,
         notes=tuple(notes_of(batch)),
-        gaps=tuple(_gaps(batch)),
+        gaps=tuple(_doubt_rows(batch)),
     )
 
 
-def _leads(session: _Session, group: PodGroup, explanation: GroupExplanation) -> tuple[Lead, ...]:
-    """Return whether the scheduler is broken if it is due to act, and what the objects report."""
+def _find_leads(
+    session: _Session, group: PodGroup, explanation: GroupExplanation
+) -> tuple[Lead, ...]:
+    """Return the faults that may be behind a group's state.
+
+    These are a broken scheduler, and the faults that the group and its waiting pods report.
+    """
     cluster = session.cluster
     snapshot = session.cluster.snapshot
     waiting = (view.pod for view in cluster.waiting.values())
     pods = [pod for pod in waiting if _group_of_pod(pod, snapshot) is group]
     need = None
+    # If the replay starts the group or evicts for it, the next step is up to the real scheduler.
     if pods and (explanation.starts or explanation.evicted):
         need = Need(NeedKind.DECISION, pods[0].spec.scheduler_name, certain=False)
     return AllReplays(snapshot, session.setup).leads_about([group, *pods], need, cluster)
 
 
 def _why_queue(session: _Session, queue: Queue) -> QueueReport:
+    """Return the report on a queue, with an explanation of each PodGroup that waits in it."""
     batch = session.batch
     queued = (group for group in batch.groups.values() if group.queue == queue.name)
     groups = (explain_group(group, batch, session.cluster) for group in queued)
@@ -170,14 +194,15 @@ def _why_queue(session: _Session, queue: Queue) -> QueueReport:
         queue=QueueRow.of(batch.queues[queue.name]),
         groups=tuple(group for group in groups if group.state.waits),
         notes=tuple(notes_of(batch)),
-        gaps=tuple(_gaps(batch)),
+        gaps=tuple(_doubt_rows(batch)),
     )
 
 
 def _missing_kinds(snapshot: Snapshot) -> tuple[str, ...]:
     """Return the object kinds that batch scheduling needs but the snapshot did not read."""
     no_nodes = not snapshot.all(Node) and not snapshot.read(Node)
-    return (*([Node.__name__] if no_nodes else ()), *unread_kinds(snapshot))
+    node_kind = [Node.__name__] if no_nodes else []
+    return (*node_kind, *unread_kinds(snapshot))
 
 
 def require_batch_kinds(snapshot: Snapshot) -> None:
@@ -207,7 +232,7 @@ def notes_of(batch: Batch) -> Iterator[str]:
         )
 
 
-def _gaps(batch: Batch) -> Iterator[Row]:
+def _doubt_rows(batch: Batch) -> Iterator[Row]:
     """Yield the limits of the Volcano replay that could change whether a group starts."""
     if batch.assumed:
         yield Row(Label.UNSURE, "Volcano's default configuration is assumed")

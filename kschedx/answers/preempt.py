@@ -1,7 +1,9 @@
-"""The `preempt` command's answer: whether evicting other pods makes room for a pod.
+"""The answer of `kschedx preempt`: whether evicting other pods makes room for a pod.
 
-A dry run for one pod shows how the scheduler chooses. A simulation shows what happens to all
-waiting pods of the workload, and to their victims.
+The answer rests on two things. A "dry run" of the scheduler's preemption for one pod shows which
+node and victims it would choose. A simulation over time shows what happens to all waiting pods of
+the workload, and to their victims; its result is the "outcome". If the pod's priority is too low,
+higher ones are tried, and the lowest that helps is offered as a fix.
 """
 
 from collections.abc import Sequence
@@ -58,36 +60,43 @@ class PreemptQuestion(Record):
     """The PriorityClass to assume for the pod; empty for its own."""
     with_fixes: bool = True
     on_settled: OnSettled[PreemptReport] = ignore_unfinished
-    """The function that gets the report before the search for fixes."""
+    """A callback that gets the report before the search for fixes, to show it early."""
 
 
 @with_work_limit
 def preempt(snapshot: Snapshot, question: PreemptQuestion, setup: Setup) -> PreemptReport:
-    """Replay preemption for one pod, and simulate it for its workload.
+    """Replay preemption for one pod, and simulate it for the pod's workload.
 
-    A pod that is already on a node is treated as if it were not scheduled yet. A workload without
-    a Pending pod gets its recorded victims. Raises KschedxError unless exactly one pod or workload
-    matches the target, and the PriorityClass exists.
+    A pod that is already on a node is treated as if it were not scheduled yet. For a workload
+    without a Pending pod, the report lists the victims that events have recorded. Raises
+    KschedxError unless exactly one pod or workload matches the target, and the PriorityClass
+    exists.
     """
-    if not question.priority_class and (queued := _preempt_in_kueue(snapshot, question, setup)):
-        return queued
-    if idle := find_workload_without_pending_pod(snapshot, question.target, question.namespace):
-        return report_without_pending_pod(idle, snapshot, setup)
+    if not question.priority_class and (
+        kueue_report := _preempt_in_kueue(snapshot, question, setup)
+    ):
+        return kueue_report
+    if workload := find_workload_without_pending_pod(snapshot, question.target, question.namespace):
+        return report_without_pending_pod(workload, snapshot, setup)
     pod = find_pod_named(snapshot, question.target, question.namespace)
     setup.scheduler_for(pod).require(Ability.PREEMPT)
     if setup.read_metrics is not None:
         from kschedx.answers.live_use import with_use_near
 
         snapshot, setup = with_use_near([pod], snapshot, setup)
+
+    # Try the pod with its own priority, or with the one of --priority-class.
     trials = PriorityTrials(pod, AllReplays(snapshot, setup).of(pod), setup)
-    assumed = _class_named(question.priority_class, pod, snapshot)
+    assumed = _edit_for_class(question.priority_class, pod, snapshot)
     attempt = trials.attempt(assumed)
-    report = _at_priority(assumed, attempt, trials)
-    report, priority = _with_priority_to_offer(report, assumed, attempt, trials)
-    needs_nothing = attempt.winners and assumed is None and not report.helps_only_some
-    with_fixes = question.with_fixes and not (pod.spec.node_name or needs_nothing)
-    found = _investigate(attempt, trials, with_fixes=with_fixes)
-    explanation = explain(found)
+    report = _report_at_priority(assumed, attempt, trials)
+    report, offered_priority = _with_priority_to_offer(report, assumed, attempt, trials)
+
+    # Add what `why` says about the pod. An attempt has `winners` if the pod fits without evictions.
+    fits_already = attempt.winners and assumed is None and not report.helps_only_some
+    with_fixes = question.with_fixes and not (pod.spec.node_name or fits_already)
+    investigation = _investigate(attempt, trials, with_fixes=with_fixes)
+    explanation = explain(investigation)
     if not attempt.winners:
         report = replace(
             report, diagnosis=explanation.diagnosis.reason, changes=explanation.changes
@@ -95,26 +104,36 @@ def preempt(snapshot: Snapshot, question: PreemptQuestion, setup: Setup) -> Pree
     if not (assumed or attempt.winners or report.on_node):
         report = replace(report, outlook=explanation.diagnosis.outlook)
     if (outcome := report.outcome_of_evictions) is not None:
-        facts = ProblemFacts(cluster=trials.cluster, culprit=found.culprit)
+        facts = ProblemFacts(cluster=trials.cluster, culprit=investigation.culprit)
         report = replace(report, left_short=tuple(left_short(outcome.effects, facts)))
     report = with_rows(report, explanation, Wording(trials.cluster, pod.namespace, pod))
     report = replace(report, rows=in_label_order((*report.rows, *setup.doubt_rows(snapshot))))
     if not with_fixes:
         return report
-    if report.higher_priority is None:  # or the verdict names it only if it is a fix
+
+    # The verdict names a higher priority only if the search accepts it as a fix, so a report with
+    # one cannot be shown early.
+    if report.higher_priority is None:
         question.on_settled(report, Settled.VERDICT if report.priority_rows else Settled.OUTLOOK)
-    asked = None
-    if priority and priority.class_name != pod.spec.priority_class_name:
-        asked = _priority_fix(priority, report, trials)
+    priority_fix = None
+    if offered_priority and offered_priority.class_name != pod.spec.priority_class_name:
+        priority_fix = _priority_fix(offered_priority, report, trials)
     problem = PodProblem(
-        found, trials.replay.scheduler, asked=asked, names_victims=report.is_class_assumed
+        investigation,
+        trials.replay.scheduler,
+        asked=priority_fix,
+        names_victims=report.is_class_assumed,
     )
     fixes = advise(problem)
     has_answer = fixes.items or fixes.replays or problem.is_searched
     return replace(report, fixes=fixes if has_answer else Fixes())
 
 
-def _class_named(name: str, pod: Pod, snapshot: Snapshot) -> RaisePriority | None:
+def _edit_for_class(name: str, pod: Pod, snapshot: Snapshot) -> RaisePriority | None:
+    """Return the edit that gives the pod the named PriorityClass; None if `name` is empty.
+
+    Raises KschedxError if there is no such class.
+    """
     classes = snapshot.all(PriorityClass)
     if name and name not in classes:
         known = join_names(sorted(classes)[:_MAX_CLASSES_IN_HINT])
@@ -123,18 +142,19 @@ def _class_named(name: str, pod: Pod, snapshot: Snapshot) -> RaisePriority | Non
     return priority_edit(Priority(classes[name].value, name), pod) if name else None
 
 
-def _at_priority(
+def _report_at_priority(
     assumed: RaisePriority | None, attempt: Attempt, trials: PriorityTrials
 ) -> PreemptReport:
-    """Return the report on the pod's own or assumed priority, without rows and fixes."""
+    """Return the report at the pod's own priority or at `assumed`, without rows and fixes."""
     pod = trials.pod
     replay = trials.replay
-    outcomes = trials.outcomes
+    simulator = trials.outcomes
     evidence = Evidence(attempt, trials.cluster)
     edits = (assumed,) if assumed and assumed.class_name != pod.spec.priority_class_name else ()
+    # An in-place resize that waits for room may evict pods too, which the dry run does not cover.
     resize = ("its deferred resize",) if resize_may_evict(pod, trials.setup.server) else ()
     workload = top_workload(pod, replay.snapshot)
-    is_own_subject = pod.spec.node_name or workload.kind == Pod.kind_name
+    is_about_pod_alone = pod.spec.node_name or workload.kind == Pod.kind_name
     report = dry_run_report(
         attempt,
         version_assumed=trials.setup.version_assumed,
@@ -142,108 +162,120 @@ def _at_priority(
         evicted=tuple(trials.victims(attempt)),
         budgets_read=replay.snapshot.read(PodDisruptionBudget),
     )
+    # The node that the real scheduler has nominated says nothing about another priority.
+    nomination = None if assumed else nomination_of(attempt.pod, replay.cluster, replay.scheduler)
     return replace(
         report,
-        workload=None if is_own_subject else workload,
+        workload=None if is_about_pod_alone else workload,
         on_node=pod.spec.node_name,
         priority_class=attempt.pod.pod.spec.priority_class_name,
         is_class_assumed=assumed is not None,
-        nomination=None
-        if assumed
-        else nomination_of(attempt.pod, replay.cluster, replay.scheduler),
-        outcome=outcomes.simulate(edits, pod) if outcomes else None,
+        nomination=nomination,
+        outcome=simulator.simulate(edits, pod) if simulator else None,
         undecided_by=(*report.undecided_by, *resize),
         usable=evidence.funnel.remaining_nodes,
-        too_small=_too_small(evidence, report.nothing_to_evict),
+        too_small=_resources_too_small(evidence, report.nothing_to_evict),
         place=evidence.target_pools.describe_nodes(evidence.funnel.remaining_nodes),
     )
 
 
-def _too_small(evidence: Evidence, nothing_to_evict: Sequence[str]) -> tuple[str, ...]:
-    """Return what the nodes with possible victims lack when empty, if other nodes are larger."""
+def _resources_too_small(evidence: Evidence, nothing_to_evict: Sequence[str]) -> tuple[str, ...]:
+    """Return the resources that every node with possible victims would lack even if it were empty.
+
+    This explains why preemption fails although there are pods of a lower priority: they are all on
+    small nodes. The result is empty if no node has such pods, or if no node is large enough anyway.
+    """
     usable = set(evidence.funnel.remaining_nodes)
     priority = evidence.pod.priority
-    lacks: dict[str, set[str]] = {name: set() for name in usable}
+    lacking_by_node: dict[str, set[str]] = {name: set() for name in usable}
     for name, cause in evidence.causes.on_nodes(InsufficientResource):
         if name in usable and cause.requested > cause.allocatable:
-            lacks[name].add(cause.resource)
-    with_victims = [
-        lacks[name]
-        for name in usable.difference(nothing_to_evict)
-        if any(other.pod.priority < priority for other in evidence.cluster.nodes[name].pods)
-    ]
-    if not with_victims or all(lacks.values()):
+            lacking_by_node[name].add(cause.resource)
+    lacking_on_victim_nodes = []
+    for name in usable.difference(nothing_to_evict):
+        if any(other.pod.priority < priority for other in evidence.cluster.nodes[name].pods):
+            lacking_on_victim_nodes.append(lacking_by_node[name])
+    if not lacking_on_victim_nodes or all(lacking_by_node.values()):
         return ()
-    return tuple(sorted(set.intersection(*with_victims)))
+    return tuple(sorted(set.intersection(*lacking_on_victim_nodes)))
 
 
 def _with_priority_to_offer(
     report: PreemptReport, assumed: RaisePriority | None, attempt: Attempt, trials: PriorityTrials
 ) -> tuple[PreemptReport, RaisePriority | None]:
-    """Return the priority that is worth a fix, and the report with what a higher one does."""
+    """Try higher priorities if they may help.
+
+    Return the report with what they achieve, and the priority to offer as a fix, or None.
+    """
     if not report.may_need_priority:
         if assumed is None and report.helps_only_some:
+            # This pod gets a node, but other pods of its workload do not.
             return report, trials.lowest_for_all(trials.above(attempt, report.usable))
         return report, assumed if report.nominated else None
     higher = trials.above(attempt, report.usable)
-    if (found := trials.lowest_that_preempts(higher)) is not None:
-        return replace(report, higher_priority=found[1]), found[0]
-    highest = trials.attempt(higher[-1]) if higher else attempt
+    if (lowest := trials.lowest_that_preempts(higher)) is not None:
+        edit, result = lowest
+        return replace(report, higher_priority=result), edit
+    highest_attempt = trials.attempt(higher[-1]) if higher else attempt
     report = replace(
         report,
         no_priority_helps=True,
         needs_system_class=trials.preempts_as_system_pod(),
-        partner=trials.lost_partner(highest),
+        partner=trials.lost_partner(highest_attempt),
     )
     return report, None
 
 
 def _investigate(attempt: Attempt, trials: PriorityTrials, *, with_fixes: bool) -> Investigation:
-    """Return what `why` finds about the pod. One that has a node is explained as a new pod."""
+    """Return what `why` finds about the pod. A pod with a node is explained as if it were new."""
     if trials.pod.spec.node_name:
         return investigate(Evidence(attempt, trials.cluster))
     return investigate(trials.replay.evidence(trials.pod, with_remedies=with_fixes))
 
 
 def _priority_fix(edit: RaisePriority, report: PreemptReport, trials: PriorityTrials) -> Candidate:
+    """Return the candidate fix that raises the priority, with its simulated outcome or victims."""
     fix = Candidate((edit,))
     higher = report.higher_priority
     if higher is not None or report.is_class_assumed:
+        # The report already has the results for this priority.
         fix = replace(fix, nodes=(higher.node,) if higher else report.nominated[:1])
         outcome = report.outcome_of_evictions
     else:
         outcome = trials.outcome(edit)
     if outcome is not None:
         return fix.with_outcome(outcome)
-    return replace(fix, dry_run_victims=tuple(each.pod.key for each in report.victims))
+    return replace(fix, dry_run_victims=tuple(victim.pod.key for victim in report.victims))
 
 
 def _preempt_in_kueue(
     snapshot: Snapshot, question: PreemptQuestion, setup: Setup
 ) -> PreemptReport | None:
-    """Return whom Kueue evicts for a workload or a gated pod; None unless it waits for Kueue."""
+    """Return the report on whom Kueue evicts for the target; None unless that waits for Kueue."""
     if admissions_of(AllReplays(snapshot, setup)) is None:
         return None
-    asked = WhyQuestion(question.target, question.namespace, with_fixes=question.with_fixes)
-    report = why(snapshot, asked, setup)
+    why_question = WhyQuestion(question.target, question.namespace, with_fixes=question.with_fixes)
+    report = why(snapshot, why_question, setup)
     admission = report.admission
     if admission is None or (admission.has_quota and report.featured_explanation is not None):
         return None
-    _, place, name = admission.target.split("/")
+    _, namespace, name = admission.target.split("/")
+    # A gated pod has an explanation of its own. A suspended Job has no pods, and so has none.
+    explanation = report.explanations[0] if report.explanations else None
     return PreemptReport(
         scheduler=report.scheduler,
         version_assumed=report.version_assumed,
-        pod=next((each.pod for each in report.explanations), PodReference(place, name)),
+        pod=explanation.pod if explanation is not None else PodReference(namespace, name),
         node_count=len(snapshot.all(Node)),
-        held=tuple(cause for each in report.explanations[:1] for cause in each.rejection),
+        held=tuple(explanation.rejection) if explanation is not None else (),
         diagnosis=admission.diagnosis.reason,
         admission=admission,
-        rows=tuple(map(_shown_if_on_preemption, admission.diagnosis.rows)),
+        rows=tuple(map(_reveal_preemption_row, admission.diagnosis.rows)),
         outlook=admission.diagnosis.outlook,
         fixes=admission.fixes,
     )
 
 
-def _shown_if_on_preemption(row: Row) -> Row:
-    """Return a row of `why` for `preempt`, whose user has asked about preemption."""
+def _reveal_preemption_row(row: Row) -> Row:
+    """Return a row of `why`. If it is about preemption, it is shown even without --details."""
     return replace(row, is_detail=False) if row.label is Label.PREEMPTION else row

@@ -1,4 +1,9 @@
-"""Tries a pod with other priorities: in a dry run of preemption, and for its whole workload."""
+"""Tries a pod with other priorities, to find the lowest with which preemption helps it.
+
+Each priority is tested in two ways. An "attempt" is one scheduling cycle for the pod, with a dry
+run of preemption. An "outcome" is a simulation of all waiting pods of its workload. A priority is
+passed around as a `RaisePriority`, the edit that would give it to the pod.
+"""
 
 from collections.abc import Iterator, Sequence
 from typing import Final
@@ -26,10 +31,11 @@ from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.simulate.outcome import Outcome
 
 _MAX_OTHER_CLASSES: Final = 3
+"""The most PriorityClasses above the lowest working one that are tried as alternatives."""
 
 
 class PriorityTrials(Record, dict=True):
-    """One pod, which counts as new even if it has a node, and its cluster."""
+    """The trials for one pod. If the pod has a node, it is treated as if it had none yet."""
 
     pod: Pod
     replay: Replay
@@ -38,7 +44,8 @@ class PriorityTrials(Record, dict=True):
     @cached_property
     def cluster(self) -> ClusterView:
         """The cluster in which the pod has no node."""
-        return as_new_pod(self.pod, self.replay.cluster)[1]
+        _, cluster = as_new_pod(self.pod, self.replay.cluster)
+        return cluster
 
     @property
     def priorities(self) -> PriorityReplay:
@@ -46,16 +53,19 @@ class PriorityTrials(Record, dict=True):
 
     @property
     def outcomes(self) -> Outcomes | None:
-        """What simulates the pod's workload; None unless the pod waits."""
+        """The simulator for the pod's workload; None if the pod does not wait, or there is none."""
         return self.replay.outcomes if self.pod.key in self.replay.cluster.waiting else None
 
     def above(self, attempt: Attempt, usable: Sequence[str]) -> list[RaisePriority]:
-        """Return the edits to try for a higher priority than that of an attempt."""
+        """Return the priorities to try above that of `attempt`, the lowest first.
+
+        `usable` names the nodes that the pod could run on if they had room.
+        """
         priorities = self.priorities.above(attempt, usable)
-        return [priority_edit(each, attempt.pod.pod) for each in priorities]
+        return [priority_edit(priority, attempt.pod.pod) for priority in priorities]
 
     def attempt(self, edit: RaisePriority | None) -> Attempt:
-        """Replay the pod, with an edit as if it had been created with that priority."""
+        """Run one scheduling cycle for the pod, with the edit's priority, or with None its own."""
         if edit is not None:
             return self.priorities.attempt(edit)
         return self.replay.scheduler.attempt(*as_new_pod(self.pod, self.replay.cluster))
@@ -65,7 +75,7 @@ class PriorityTrials(Record, dict=True):
         return self.outcomes.of((edit,), self.pod) if self.outcomes else None
 
     def lowest_for_all(self, edits: Sequence[RaisePriority]) -> RaisePriority | None:
-        """Return the first priority with which the workload reaches its goal; None if none does."""
+        """Return the first of the ascending `edits` that lets the whole workload run, or None."""
 
         def is_enough(edit: RaisePriority) -> bool:
             outcome = self.outcome(edit)
@@ -79,19 +89,26 @@ class PriorityTrials(Record, dict=True):
     def lowest_that_preempts(
         self, edits: Sequence[RaisePriority]
     ) -> tuple[RaisePriority, HigherPriority] | None:
-        """Return the first priority that helps all waiting pods, or else at least this one."""
-        for place, lowest in enumerate(edits):
-            if chosen_in(attempt := self.attempt(lowest)) is None:
+        """Return the lowest of the ascending `edits` that helps, with a description of its effect.
+
+        A priority that helps all waiting pods of the workload is preferred to one that helps only
+        this pod. Return None if the pod preempts with none of them.
+        """
+        for position, lowest in enumerate(edits):
+            attempt = self.attempt(lowest)
+            if chosen_in(attempt) is None:  # Preemption chooses no node.
                 continue
-            edit = self.lowest_for_all(edits[place:]) or lowest
-            attempt = attempt if edit is lowest else self.attempt(edit)
+            edit = self.lowest_for_all(edits[position:]) or lowest
+            if edit is not lowest:
+                attempt = self.attempt(edit)
             if (chosen := chosen_in(attempt)) is not None:
+                violated_budgets = {key for keys in chosen.violated.values() for key in keys}
                 return edit, HigherPriority(
                     edit.priority_class,
                     edit.priority,
                     chosen.node,
                     tuple(self.victims(attempt)),
-                    tuple(sorted({key for keys in chosen.violated.values() for key in keys})),
+                    tuple(sorted(violated_budgets)),
                     tuple(self._higher_classes(edit)),
                     self.outcome(edit),
                 )
@@ -100,8 +117,11 @@ class PriorityTrials(Record, dict=True):
     def _higher_classes(self, lowest: RaisePriority) -> Iterator[str]:
         """Yield the next few PriorityClasses with which the pod preempts too."""
         classes = self.replay.snapshot.all(PriorityClass).values()
-        values = sorted((item.value, item.name) for item in classes)
-        higher = [each for each in values if lowest.priority < each[0] <= MAX_USER_PRIORITY]
+        higher = sorted(
+            (priority_class.value, priority_class.name)
+            for priority_class in classes
+            if lowest.priority < priority_class.value <= MAX_USER_PRIORITY
+        )
         for value, name in higher[:_MAX_OTHER_CLASSES]:
             if chosen_in(self.attempt(type(lowest)(value, name))) is not None:
                 yield name
@@ -112,10 +132,12 @@ class PriorityTrials(Record, dict=True):
         return chosen_in(self.attempt(highest)) is not None
 
     def lost_partner(self, attempt: Attempt) -> str:
-        """Return a workload that the pod's affinity needs and the dry run evicts; else empty."""
+        """Return a workload that the pod's affinity needs but that the dry run evicts, or ""."""
         snapshot = self.cluster.snapshot
         partners = lost_partners(attempt, self.cluster)
-        return next((workload_name(p.pod, snapshot, self.pod.namespace) for p in partners), "")
+        return next(
+            (workload_name(partner.pod, snapshot, self.pod.namespace) for partner in partners), ""
+        )
 
     def victims(self, attempt: Attempt) -> Iterator[EvictedPod]:
         """Yield each victim of the dry run, with the nodes that its replacement fits.
@@ -131,15 +153,16 @@ class PriorityTrials(Record, dict=True):
             if victim.pod.metadata.controller is None:
                 yield EvictedPod(reference, recreated=False)
                 continue
+            # The replacements are bound one after the other, because they compete for room.
             replacement, cluster = cluster.with_replacement(victim.pod)
             scheduler = self.setup.scheduler_for(replacement.pod)
-            placed = scheduler.attempt(replacement, cluster, every_rule=False)
-            if placed.winners:
-                cluster = scheduler.bind(replacement, cluster, placed.winners[0])
+            placement = scheduler.attempt(replacement, cluster, every_rule=False)
+            if placement.winners:
+                cluster = scheduler.bind(replacement, cluster, placement.winners[0])
             yield EvictedPod(
                 reference,
                 recreated=True,
-                nodes=placed.winners,
-                scheduler_message=placed.message,
+                nodes=placement.winners,
+                scheduler_message=placement.message,
                 lost_work_seconds=work_seconds(victim.pod, self.cluster),
             )

@@ -1,6 +1,8 @@
-"""The `queues` command's answer: the share and the usage of each queue of Volcano and of Kueue.
+"""The answer of `kschedx queues`: the share and the usage of each queue of Volcano and of Kueue.
 
-Volcano calls these amounts `deserved` and `allocated`.
+The figures come from a replay, which computes what Volcano's scheduler or Kueue would decide now.
+Volcano calls a queue's share `deserved`, and its usage `allocated`. If a cluster has queues of both
+systems, the report lists both.
 """
 
 from collections import Counter
@@ -24,15 +26,15 @@ def queues(
 ) -> QueuesReport:
     """Return a report of the queues. Raises KschedxError if there are none to replay.
 
-    `namespace` selects the ClusterQueues that its LocalQueues name.
+    With a `namespace`, only those ClusterQueues of Kueue are listed that a LocalQueue in it names.
     """
     if not snapshot.all(ClusterQueue):
-        return _of_volcano(snapshot, setup, on_progress)
-    kueue = _of_kueue(snapshot, namespace)
+        return _volcano_report(snapshot, setup, on_progress)
+    kueue = _kueue_report(snapshot, namespace)
     if not snapshot.all(Queue):
         return kueue
     try:
-        volcano = _of_volcano(snapshot, setup, on_progress)
+        volcano = _volcano_report(snapshot, setup, on_progress)
     except KschedxError as error:
         return replace(kueue, notes=(*kueue.notes, f"Volcano is not replayed: {error.message}"))
     return replace(
@@ -43,7 +45,7 @@ def queues(
     )
 
 
-def _of_volcano(snapshot: Snapshot, setup: Setup, on_progress: OnProgress) -> QueuesReport:
+def _volcano_report(snapshot: Snapshot, setup: Setup, on_progress: OnProgress) -> QueuesReport:
     scheduler = setup.batch_scheduler
     require_batch_kinds(snapshot)
     batch = scheduler.batch(setup.view_of(snapshot, scheduler), on_progress)
@@ -54,56 +56,69 @@ def _of_volcano(snapshot: Snapshot, setup: Setup, on_progress: OnProgress) -> Qu
     )
 
 
-def _of_kueue(snapshot: Snapshot, namespace: str | None) -> QueuesReport:
+def _kueue_report(snapshot: Snapshot, namespace: str | None) -> QueuesReport:
+    """Return the report on Kueue's ClusterQueues, after it has admitted what it can."""
     from kschedx.diagnosis.explain.kueue.clauses import KUEUE, gap, inactivity
     from kschedx.replay.kueue.replay import replay_admission
 
     replay = replay_admission(snapshot)
-    local = dict[str, list[str]]()
+    local_queues = dict[str, list[str]]()  # their keys, by the name of the ClusterQueue
+    used_by_namespace = set()
     for key, local_queue in sorted(snapshot.all(LocalQueue).items()):
-        local.setdefault(local_queue.spec.cluster_queue, []).append(key)
-    named = {
-        q.spec.cluster_queue for q in snapshot.all(LocalQueue).values() if q.namespace == namespace
+        local_queues.setdefault(local_queue.spec.cluster_queue, []).append(key)
+        if local_queue.namespace == namespace:
+            used_by_namespace.add(local_queue.spec.cluster_queue)
+    shown = {
+        name: queue for name, queue in replay.cluster_queues.items() if name in used_by_namespace
     }
-    shown = {name: queue for name, queue in replay.cluster_queues.items() if name in named}
     notes = []
     if namespace and not shown:
         notes.append(
             f"found no LocalQueue in namespace {namespace} for these queues, so all are shown"
         )
     shown = shown or dict(replay.cluster_queues)
+
+    # A verdict is Kueue's decision about one Workload. Without an obstacle, that gets its quota.
     verdicts = [verdict for verdict in replay.workloads.values() if verdict.cluster_queue in shown]
-    counts = Counter((verdict.cluster_queue, verdict.obstacle is None) for verdict in verdicts)
-    rows = (
-        ClusterQueueRow(
+    admitted = [verdict for verdict in verdicts if verdict.obstacle is None]
+    admitted_counts = Counter(verdict.cluster_queue for verdict in admitted)
+    total_counts = Counter(verdict.cluster_queue for verdict in verdicts)
+    rows = []
+    for name, queue in shown.items():
+        quotas = tuple(
+            FlavorQuota(q.flavor, q.resource, q.nominal, q.used, q.borrowed, q.free, q.maximum)
+            for q in queue.quotas
+        )
+        row = ClusterQueueRow(
             name,
             next(iter(queue.cohorts), ""),
-            tuple(local.get(name, ())),
+            tuple(local_queues.get(name, ())),
             tuple(map(inactivity, queue.inactive)),
-            tuple(
-                FlavorQuota(q.flavor, q.resource, q.nominal, q.used, q.borrowed, q.free, q.maximum)
-                for q in queue.quotas
-            ),
-            admitted=counts[name, True],
-            waiting=counts[name, False],
+            quotas,
+            admitted=admitted_counts[name],
+            waiting=total_counts[name] - admitted_counts[name],
             weighted_share=queue.weighted_share,
         )
-        for name, queue in shown.items()
-    )
-    parts = (part for queue in shown.values() for part in queue.not_checked)
-    notes += [f"not checked: {gap(part)}" for part in dict.fromkeys(parts)]
-    if new := sum(verdict.obstacle is None and not verdict.had_quota for verdict in verdicts):
+        rows.append(row)
+
+    unchecked = dict.fromkeys(part for queue in shown.values() for part in queue.not_checked)
+    notes += [f"not checked: {gap(part)}" for part in unchecked]
+    if newly_admitted := sum(not verdict.had_quota for verdict in admitted):
         notes.append(
-            f"the figures include {format_count(new, 'Workload')} that Kueue would admit now"
+            f"the figures include {format_count(newly_admitted, 'Workload')} "
+            "that Kueue would admit now"
         )
-    asked = (
+    in_namespace = (
         verdict
         for key, verdict in replay.workloads.items()
         if namespace in (None, key.partition("/")[0])
     )
-    if lost := sum(verdict.cluster_queue not in replay.cluster_queues for verdict in asked):
+    without_queue = sum(
+        verdict.cluster_queue not in replay.cluster_queues for verdict in in_namespace
+    )
+    if without_queue:
         notes.append(
-            f"for {format_count(lost, 'more Workload')} no queue is known: see kschedx why"
+            f"for {format_count(without_queue, 'more Workload')} no queue is known: see kschedx why"
         )
     return QueuesReport(
         scheduler=KUEUE,

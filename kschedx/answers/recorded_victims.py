@@ -1,7 +1,8 @@
 """The answer of `preempt` for a workload without a Pending pod: whom it has preempted already.
 
-The scheduler leaves an event on each pod that it evicts, with the uid of the preemptor. The victims
-are gone by then, so a snapshot keeps each event with another pod of the victim's workload.
+There is nothing to simulate then, so the answer comes from events. The scheduler leaves an event on
+each pod that it evicts, with the UID of the preemptor. The victim itself is gone by then, so a
+snapshot attaches each such event to another pod of the victim's workload.
 """
 
 from collections.abc import Iterator, Sequence
@@ -25,30 +26,36 @@ from kschedx.output.reports.preempt import PreemptReport
 from kschedx.output.reports.victims import RecordedVictim
 
 _MAX_ROWS: Final = 8
-_LIMITS: Final = (
+"""The most preempted workloads that are listed without --details."""
+_NOTE_ON_MISSING_VICTIMS: Final = (
     "the cluster keeps the events on a preemption for an hour by default. "
     "A victim is found only if its workload still has a pod"
 )
 
 
-def report_without_pending_pod(item: Workload, snapshot: Snapshot, setup: Setup) -> PreemptReport:
+def report_without_pending_pod(
+    workload: Workload, snapshot: Snapshot, setup: Setup
+) -> PreemptReport:
     """Return the report on a workload that has pods, of which none waits for a node."""
-    pods = pods_of(snapshot, item)
-    victims = sorted(_victims_of(pods, snapshot), key=lambda v: (not v.pending_count, v.workload))
+    pods = pods_of(snapshot, workload)
+    # The workloads that still have Pending pods come first.
+    victims = sorted(
+        _victims_of(pods, snapshot), key=lambda victim: (not victim.pending_count, victim.workload)
+    )
     rows = [
-        Row(Label.REPORTED, victim.message, source=victim.source, is_detail=place >= _MAX_ROWS)
-        for place, victim in enumerate(victims)
+        Row(Label.REPORTED, victim.message, source=victim.source, is_detail=position >= _MAX_ROWS)
+        for position, victim in enumerate(victims)
     ]
     if len(victims) > _MAX_ROWS:
         more = format_count(len(victims) - _MAX_ROWS, "more workload")
         rows.append(Row(Label.NOTE, f"--details lists {more}"))
-    rows.append(Row(Label.NOTE, _LIMITS, is_detail=bool(victims)))
+    rows.append(Row(Label.NOTE, _NOTE_ON_MISSING_VICTIMS, is_detail=bool(victims)))
     return PreemptReport(
         scheduler=setup.scheduler_for(pods[0]).name,
         version_assumed=setup.version_assumed,
-        pod=PodReference(item.namespace, item.name),
+        pod=PodReference(workload.namespace, workload.name),
         node_count=len(snapshot.all(Node)),
-        workload=ObjectName.of(item),
+        workload=ObjectName.of(workload),
         recorded_victims=tuple(victims),
         rows=tuple(rows),
     )
@@ -56,23 +63,24 @@ def report_without_pending_pod(item: Workload, snapshot: Snapshot, setup: Setup)
 
 def _victims_of(preemptors: Sequence[Pod], snapshot: Snapshot) -> Iterator[RecordedVictim]:
     """Yield each workload of which an event says that one of `preemptors` has evicted a pod."""
-    # Older schedulers name the preemptor by its key.
-    names = {name for pod in preemptors for name in (pod.metadata.uid, pod.key) if name}
+    # Older schedulers name the preemptor as "namespace/name" instead of by its UID.
+    preemptor_ids = {name for pod in preemptors for name in (pod.metadata.uid, pod.key) if name}
     by_workload: dict[ObjectName, list[Reported]] = {}
     for event in snapshot.all(Event).values():
         if event.reason != PREEMPTED:
             continue
         reported = Reported.of_event(event)
         phrase = reported.phrase(Meaning.PREEMPTED)
-        if phrase is None or names.isdisjoint(phrase.names[:1]):
+        # The first name in the event's message is that of the preemptor.
+        if phrase is None or preemptor_ids.isdisjoint(phrase.names[:1]):
             continue
-        about = event.involved_object
-        if heir := snapshot.get(Pod, f"{about.namespace}/{about.name}"):
-            by_workload.setdefault(top_workload(heir, snapshot), []).append(reported)
+        involved = event.involved_object
+        if surviving_pod := snapshot.get(Pod, f"{involved.namespace}/{involved.name}"):
+            by_workload.setdefault(top_workload(surviving_pod, snapshot), []).append(reported)
 
     for workload, events in by_workload.items():
-        latest = max(events, key=lambda each: each.seen_at)
-        neighbours = pods_in_namespace(snapshot, workload.namespace)
-        waiting = (pod for pod in neighbours if pod.pending and not pod.spec.node_name)
+        latest = max(events, key=lambda report: report.seen_at)
+        namespace_pods = pods_in_namespace(snapshot, workload.namespace)
+        waiting = (pod for pod in namespace_pods if pod.pending and not pod.spec.node_name)
         pending_count = sum(top_workload(pod, snapshot) == workload for pod in waiting)
         yield RecordedVictim(workload, len(events), latest.seen_at, pending_count, latest.source)

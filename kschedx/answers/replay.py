@@ -1,4 +1,10 @@
-"""Replay: runs one scheduler on the pods of one snapshot, and explains the results."""
+"""Replays the scheduler for the pods of a snapshot, and explains the results.
+
+To "replay" is to compute what the real scheduler or autoscaler would decide now. A `Replay` does
+this for one scheduler: it collects the `Evidence` about a pod, turns that into an `Explanation`,
+and searches for fixes. The pods of a cluster may use several schedulers, so commands start from
+`AllReplays`, which has the right `Replay` for each pod.
+"""
 
 from __future__ import annotations
 
@@ -43,6 +49,7 @@ if TYPE_CHECKING:
     from kschedx.replay.autoscalers.autoscaler import Autoscaler
 
 _MAX_REPORTS: Final = 3
+"""The most faults from events and conditions that are listed for a job in a queue."""
 
 
 class Explained(Record):
@@ -54,7 +61,7 @@ class Explained(Record):
     replayed: Replayed
     explanation: Explanation
     is_outline: bool = False
-    """Whether the explanation has only what it takes to find the pod's group."""
+    """Whether the explanation has only what it takes to group the pod with similar ones."""
 
 
 class Replay:
@@ -74,7 +81,8 @@ class Replay:
         self.server = server
         self._settings = autoscaler or AutoscalerSettings()
         self._on_progress = on_progress
-        self._others: dict[str, Evidence] = {}
+        self._related_evidence: dict[str, Evidence] = {}
+        """The cache of `replay_pod`, by pod key."""
         self.replay_for: Callable[[Pod], Replay] = lambda _: self
         """The function that chooses the Replay for another pod, whose scheduler may differ."""
         self.is_batch = Ability.BATCH in scheduler.abilities
@@ -93,31 +101,38 @@ class Replay:
         `with_nodes` lists every node in the result. `with_fixes` searches for fixes, and
         `all_fixes` continues that search after the first few.
         """
-        found = investigate(self.evidence(pod, with_nodes=with_nodes, with_remedies=with_fixes))
-        explanation = explain(found, with_nodes=with_nodes)
+        investigation = investigate(
+            self.evidence(pod, with_nodes=with_nodes, with_remedies=with_fixes)
+        )
+        explanation = explain(investigation, with_nodes=with_nodes)
         if with_fixes:
-            explanation = self.with_fixes(explanation, found, all_fixes=all_fixes)
-        return Explained(found.evidence.as_replayed, explanation)
+            explanation = self.with_fixes(explanation, investigation, all_fixes=all_fixes)
+        return Explained(investigation.evidence.as_replayed, explanation)
 
     def with_fixes(
         self,
         explanation: Explanation,
-        found: Investigation,
+        investigation: Investigation,
         *,
         all_fixes: bool = False,
         only_shown: bool = False,
     ) -> Explanation:
-        """Search for the fixes of an explained pod, whose evidence is `with_remedies`."""
-        evidence = found.evidence
-        problem = PodProblem(found, self.scheduler, all_fixes, only_shown)
+        """Search for the fixes of an explained pod, and return the explanation with them.
+
+        The investigation's evidence must have been collected with `with_remedies`.
+        """
+        evidence = investigation.evidence
+        problem = PodProblem(investigation, self.scheduler, all_fixes, only_shown)
         advised = advise(problem)
+        # None means that no search was made, as opposed to a search that found nothing.
         fixes = advised if advised.items or advised.replays or problem.is_searched else None
         scale_up = explanation.scale_up and with_pool_fixes(
             explanation.scale_up, pool_fixes(evidence)
         )
         explanation = replace(explanation, fixes=fixes, scale_up=scale_up)
         if fixes is not None and explanation.situation is Situation.PREEMPTION_WILL_HELP:
-            # The diagnosis does not need this, so the evidence saves the replays.
+            # Which pods to delete by hand is taken from the fixes. The diagnosis does not need it,
+            # so the evidence has left it out to save replays.
             by_hand = deletion_among(fixes, evidence.attempt, self.cluster)
             explanation = replace(explanation, what_if=replace(evidence.what_if, by_hand=by_hand))
         return explanation
@@ -138,29 +153,33 @@ class Replay:
         autoscaler = self._autoscaler if pod.pending and not pod.spec.node_name else None
         helpers = Helpers(
             self.replay_pod,
-            self._waiting,
+            self._waiting_simulations,
             autoscaler.answer if autoscaler else None,
             self._settings.ignored,
         )
-        found = replay_pod(
+        evidence = replay_pod(
             pod, self.cluster, self.scheduler, helpers, with_nodes=with_nodes, with_drift=with_drift
         )
-        found = replace(found, is_featured=True) if with_remedies else found
-        if with_remedies and found.replay_autoscaler:
-            found = replace(found, autoscaler=autoscaler)
-        return within_known(found) if self.snapshot.unknown else found
+        if with_remedies:
+            evidence = replace(evidence, is_featured=True)
+            if evidence.replay_autoscaler:
+                evidence = replace(evidence, autoscaler=autoscaler)
+        # With partial input, such as pasted text, keep only what does not rest on unknown fields.
+        return within_known(evidence) if self.snapshot.unknown else evidence
 
     def replay_pod(self, pod: Pod) -> Evidence:
-        """Return the evidence about a pod to which an investigation leads.
+        """Return the evidence about a related pod, such as an agent that other pods wait for.
 
-        Many lead to the same.
+        The result is cached, because the investigations of many pods lead to the same one.
         """
-        if pod.key not in self._others:
-            self._others[pod.key] = self.replay_for(pod).evidence(pod, with_drift=False)
-        return self._others[pod.key]
+        if pod.key not in self._related_evidence:
+            self._related_evidence[pod.key] = self.replay_for(pod).evidence(pod, with_drift=False)
+        return self._related_evidence[pod.key]
 
     @cached_property
     def _autoscaling(self) -> Autoscaling | None:
+        """The model of the cluster's node autoscaler; None if there is none to replay."""
+
         def on_planned(autoscaler: str, done: int, total: int) -> None:
             self._on_progress(f"pods planned by {autoscaler}", done, total)
 
@@ -172,11 +191,12 @@ class Replay:
 
     @property
     def outcomes(self) -> Outcomes | None:
-        """What simulates fixes and waiting in this cluster; None for a batch scheduler."""
-        return shared_outcomes(self._waiting) if self._waiting else None
+        """The simulator for fixes and for waiting in this cluster; None for a batch scheduler."""
+        return shared_outcomes(self._waiting_simulations) if self._waiting_simulations else None
 
     @cached_property
-    def _waiting(self) -> WaitingSimulations | None:
+    def _waiting_simulations(self) -> WaitingSimulations | None:
+        """The simulations of what happens if nobody acts; None if the scheduler allows none."""
         if Ability.SIMULATE not in self.scheduler.abilities:
             return None
         plane = control_plane(self.scheduler, self.server, self.snapshot, self._autoscaling)
@@ -195,7 +215,7 @@ class AllReplays:
         self.on_progress = on_progress
         self._cache: dict[int, Replay] = {}
         self.kueue: KueueView | None = None
-        """Kueue's replay, once `Admissions` has made it."""
+        """The replay of Kueue's admission; None until `answers.admission` needs and stores it."""
 
     def of(self, pod: Pod) -> Replay:
         """Return the Replay for the pod's scheduler, creating it on first use."""
@@ -212,7 +232,9 @@ class AllReplays:
     @property
     def any_cluster(self) -> ClusterView:
         """The view of any scheduler, for a question that does not depend on which."""
-        return (next(iter(self._cache.values()), None) or self.of(Pod())).cluster
+        existing = next(iter(self._cache.values()), None)
+        # An empty pod gets the default scheduler.
+        return (existing or self.of(Pod())).cluster
 
     def evidence_of(self, subject: Subject) -> Evidence:
         """Return the evidence about a workload or another object itself, apart from its pods."""
@@ -223,8 +245,13 @@ class AllReplays:
     def leads_about(
         self, items: Sequence[Object], need: Need | None, cluster: ClusterView
     ) -> tuple[Lead, ...]:
-        """Investigate what waits in a queue: who should act, and what its objects report."""
+        """Return the faults that may explain why a job waits in a queue of Kueue or Volcano.
+
+        `items` are the job's objects, whose reported faults are collected. `need` is what the job
+        waits for, if anything; the component that should provide it is checked too.
+        """
         snapshot = cluster.snapshot
+        # The investigation needs evidence about a pod, so it gets an empty one in the namespace.
         pod = Pod(metadata=ObjectMeta(namespace=items[0].namespace))
         evidence = Evidence(
             Attempt(cluster.view(pod), ""),
@@ -232,11 +259,15 @@ class AllReplays:
             replayed=False,
             replay_pod=lambda other: self.of(other).replay_pod(other),
         )
-        with_owners = (each for item in items for each in (item, *owners_of(item, snapshot)))
-        distinct = {id(item): item for item in with_owners}.values()
-        reports = islice(reported_faults(distinct, evidence), _MAX_REPORTS)
-        actors = leads_for(need, evidence) if need is not None else ()
-        return *actors, *(replace(lead, in_headline=False, facts=None) for lead in reports)
+        distinct: dict[int, Object] = {}
+        for item in items:
+            for related in (item, *owners_of(item, snapshot)):
+                distinct[id(related)] = related
+        reported = islice(reported_faults(distinct.values(), evidence), _MAX_REPORTS)
+        component_leads = leads_for(need, evidence) if need is not None else ()
+        # What the objects report is only mentioned. It neither leads the answer nor gets a fix.
+        remarks = (replace(lead, in_headline=False, facts=None) for lead in reported)
+        return *component_leads, *remarks
 
     @property
     def version_assumed(self) -> bool:
@@ -247,6 +278,7 @@ class AllReplays:
 
     @property
     def schedulers(self) -> str:
+        """The names of the schedulers that were replayed, or else that of the main one."""
         names = [replay.scheduler.name for replay in self._cache.values()]
         return ", ".join(names or [self.setup.scheduler.name])
 
@@ -260,7 +292,7 @@ _MIN_PODS_FOR_PARALLEL: Final = 20
 def pods_in(snapshot: Snapshot, namespace: str | None) -> tuple[str | None, list[Pod]]:
     """Return the namespace that a question covers, or None for all, and the pods in it.
 
-    A question about all namespaces covers only one if the others' pods could not be read.
+    A question about all namespaces covers only one if the pods of the others could not be read.
     """
     namespace = namespace or snapshot.only_namespace
     pods = snapshot.all(Pod).values()
@@ -272,35 +304,39 @@ def map_pending(
 ) -> list[tuple[Pod, T]]:
     """Return (pod, result of `work`) for each of the given pods that is Pending.
 
-    If the scheduler treats several pods alike, they share the result for the first of them.
+    If the scheduler treats several pods alike, `work` runs only for the first of them, and they
+    share its result. `spread` may distribute the work over several processes.
     """
-    waiting: list[tuple[Pod, Pod]] = []
-    pod_by_shape: dict[tuple[str, str], Pod] = {}
+    pods_with_representative: list[tuple[Pod, Pod]] = []
+    representative_by_key: dict[tuple[str, str], Pod] = {}
     for pod in pods:
         if not pod.pending:
             continue
         replay = replays.of(pod)
-        # Its own status and events decide if it has a node, or if some of its fields are unknown.
+        # A pod with a node, or with unknown fields, is explained by its own status and events, so
+        # it shares no result.
         if pod.spec.node_name or replay.snapshot.unknown_fields_of(pod):
-            shape = pod.key, ""
+            key = pod.key, ""
         else:
-            shape = "", replay.scheduler.equivalence_key(replay.cluster.view(pod))
-        waiting.append((pod, pod_by_shape.setdefault(shape, pod)))
+            key = "", replay.scheduler.equivalence_key(replay.cluster.view(pod))
+        representative = representative_by_key.setdefault(key, pod)
+        pods_with_representative.append((pod, representative))
 
-    pods = list(pod_by_shape.values())
-    numbers = itertools.count()
+    representatives = list(representative_by_key.values())
+    total = len(representatives)
+    counter = itertools.count()
 
     def work_on(part: Sequence[Pod], on_progress: OnProgress) -> dict[str, T]:
         results = {}
         for pod in part:
-            on_progress("kinds of pods", next(numbers), len(pods))
+            on_progress("kinds of pods", next(counter), total)
             results[pod.key] = work(replays.of(pod), pod)
         return results
 
-    # The first is done before the work is shared: what it finds out helps the others.
-    results = work_on(pods[:1], no_progress)
-    parts = split_into_parts(pods[1:], _MIN_PODS_FOR_PARALLEL)
-    for more in spread(work_on, parts, replays.on_progress):
-        results |= more
-    replays.on_progress("kinds of pods", len(pods), len(pods))
-    return [(pod, results[first.key]) for pod, first in waiting]
+    # The first pod is done before the work is distributed, so that the others share what it caches.
+    results = work_on(representatives[:1], no_progress)
+    parts = split_into_parts(representatives[1:], _MIN_PODS_FOR_PARALLEL)
+    for part_results in spread(work_on, parts, replays.on_progress):
+        results |= part_results
+    replays.on_progress("kinds of pods", total, total)
+    return [(pod, results[representative.key]) for pod, representative in pods_with_representative]

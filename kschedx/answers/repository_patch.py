@@ -1,4 +1,9 @@
-"""The answer of `kschedx check --diff`: fix 1 of each finding as a patch that was checked."""
+"""The answer of `kschedx check --diff`: a patch for `git apply` that fixes the findings.
+
+Each finding has numbered fixes, and the patch holds the first one ("fix 1") of every error and
+warning. The patched repository is rendered and checked again. A fix that does not remove its
+finding, or that causes a new one, is dropped from the patch, and a note says why.
+"""
 
 from __future__ import annotations
 
@@ -17,50 +22,75 @@ from kschedx.model.repository.patches import unified_diff
 from kschedx.output.reports.check import CheckReport
 
 Check = Callable[[ManifestChange], CheckReport]
+"""A function that checks the manifests of one cluster."""
 _Findings = Mapping[tuple[str, object], Finding]
+"""Findings, by the name of their cluster and their own key."""
 
 
 class RepositoryPatch(Record):
-    """A patch of the repository, and what it does and does not fix."""
+    """A patch of the repository, with notes on what it leaves out and on shared files."""
 
     text: str
     notes: tuple[str, ...]
 
 
-class _Wanted(Record):
-    """A finding of one cluster, and the number of clusters that have it at the same place."""
+class _FindingToFix(Record):
+    """A finding of one cluster that the patch should fix."""
 
     cluster: ClusterBuilds
     finding: Finding
-    users: int
+    cluster_count: int
+    """The number of clusters that have this finding at the same place."""
 
 
 def repository_patch(
     rendered: RenderedRepository, reports: Sequence[CheckReport], check: Check
 ) -> RepositoryPatch:
     """Return the patch for the errors and warnings in the reports of a repository's clusters."""
-    found = [
+    wanted = _findings_to_fix(rendered, reports)
+    # For each finding that gets no patch, by its index in `wanted`, the reason why not.
+    skipped: dict[int, str] = {}
+    for index, entry in enumerate(wanted):
+        if reason := _why_not_patchable(entry):
+            skipped[index] = reason
+
+    # Patch and check again. Drop the fixes that fail, until the remaining ones pass.
+    before = _serious_findings(rendered, reports)
+    while edits := _collect_edits(rendered, wanted, skipped):
+        patched = {index: entry for index, entry in enumerate(wanted) if index not in skipped}
+        failed = _failed_fixes(patched, before, _check_patched(rendered, edits, check))
+        if not failed:
+            break
+        skipped |= dict.fromkeys(failed, "with fix 1, the check would not pass")
+
+    text = "".join(filter(None, _diffs(rendered, edits)))
+    notes = [
+        f"no patch for {wanted[index].finding.object}: {reason}"
+        for index, reason in skipped.items()
+    ]
+    notes += _notes_on_shared_files(rendered, edits)
+    return RepositoryPatch(text, tuple(dict.fromkeys(notes)))
+
+
+def _findings_to_fix(
+    rendered: RenderedRepository, reports: Sequence[CheckReport]
+) -> list[_FindingToFix]:
+    """Return the errors and warnings of all clusters, except those about unreadable input."""
+    findings = [
         (cluster, finding)
         for cluster, report in zip(rendered.clusters, reports, strict=True)
         for finding in report.findings
         if finding.severity is not Severity.NOTE and not finding.about_input
     ]
-    alike = [(finding.rule, finding.place) for _, finding in found]
-    wanted = [_Wanted(*pair, alike.count(key)) for pair, key in zip(found, alike, strict=True)]
-    left = {index: why for index, each in enumerate(wanted) if (why := _obstacle(each))}
-    before = _serious(rendered, reports)
-    while edits := _edits(rendered, wanted, left):
-        taken = {index: each for index, each in enumerate(wanted) if index not in left}
-        if not (failed := _failed(taken, before, _after(rendered, edits, check))):
-            break
-        left |= dict.fromkeys(failed, "with fix 1, the check would not pass")
-    text = "".join(filter(None, _diffs(rendered, edits)))
-    notes = (f"no patch for {wanted[index].finding.object}: {why}" for index, why in left.items())
-    return RepositoryPatch(text, tuple(dict.fromkeys((*notes, *_shared(rendered, edits)))))
+    rules_and_places = [(finding.rule, finding.place) for _, finding in findings]
+    return [
+        _FindingToFix(cluster, finding, rules_and_places.count((finding.rule, finding.place)))
+        for cluster, finding in findings
+    ]
 
 
-def _obstacle(wanted: _Wanted) -> str:
-    """Return why fix 1 is only described; empty if it may become a patch."""
+def _why_not_patchable(wanted: _FindingToFix) -> str:
+    """Return why a finding's first fix cannot become a patch; empty if it can."""
     if not wanted.finding.fixes:
         return "no fix is known"
     fix = wanted.finding.fixes[0]
@@ -71,52 +101,75 @@ def _obstacle(wanted: _Wanted) -> str:
     return ""
 
 
-def _edits(rendered: RenderedRepository, wanted: Sequence[_Wanted], left: dict[int, str]) -> Edits:
-    """Return the edits for all findings but those `left`, and add those that have none to them."""
+def _collect_edits(
+    rendered: RenderedRepository, wanted: Sequence[_FindingToFix], skipped: dict[int, str]
+) -> Edits:
+    """Return the new contents of the files that fix all of `wanted` except the `skipped`.
+
+    If no usable edit is found for a finding, it is added to `skipped`, with the reason.
+    """
     edits: Edits = {}
-    findings = [each.finding for each in wanted]
-    for index, each in enumerate(wanted):
-        if index in left or (wish := first_wish(each.finding, each.cluster, findings)) is None:
+    findings = [entry.finding for entry in wanted]
+    for index, entry in enumerate(wanted):
+        if index in skipped:
             continue
-        more = rendered.patcher.edits_for(replace(wish, users=each.users), edits)
-        if more is None:
-            left[index] = "no key or line was found that makes only this change"
-        elif None in _diffs(rendered, more):
-            left[index] = "the lines of its patch would show a secret or a control character"
+        # A wish holds the patches of the rendered objects. The patcher finds the source lines.
+        wish = first_wish(entry.finding, entry.cluster, findings)
+        if wish is None:
+            continue
+        extended = rendered.patcher.edits_for(replace(wish, users=entry.cluster_count), edits)
+        if extended is None:
+            skipped[index] = "no key or line was found that makes only this change"
+        elif None in _diffs(rendered, extended):
+            skipped[index] = "the lines of its patch would show a secret or a control character"
         else:
-            edits = more
+            edits = extended
     return edits
 
 
-def _after(rendered: RenderedRepository, edits: Edits, check: Check) -> _Findings | None:
-    """Render and check the patched repository. Return None if it cannot be read."""
+def _check_patched(rendered: RenderedRepository, edits: Edits, check: Check) -> _Findings | None:
+    """Render and check the patched repository. Return its findings, or None if it is invalid."""
     tree = rendered.question.repository.edited(edits)
     try:
         patched = RenderedRepository(rendered.question, rendered, tree)
-        return _serious(patched, list(map(check, patched.changes)))
+        return _serious_findings(patched, list(map(check, patched.changes)))
     except KschedxError:
         return None
 
 
-def _failed(taken: Mapping[int, _Wanted], before: _Findings, after: _Findings | None) -> list[int]:
-    """Return the findings that stay or get a successor, or the last one if another is new."""
+def _failed_fixes(
+    patched: Mapping[int, _FindingToFix], before: _Findings, after: _Findings | None
+) -> list[int]:
+    """Return the indexes of the findings whose fixes have to be dropped; empty if all work.
+
+    A fix fails if its finding remains, or if its object has a new finding. If the patch does harm
+    that cannot be traced to one fix, the last fix is blamed, and the caller tries again.
+    """
+    last_fix = list(patched)[-1:]
     if after is None:
-        return list(taken)[-1:]
-    objects = {(each.cluster.name, each.finding.object) for each in taken.values()}
-    new = {
-        (name, finding.object)
-        for (name, key), finding in after.items()
-        if (name, key) not in before
-        # An error may have hidden a warning about the same object.
-        if finding.severity is not Severity.WARNING or (name, finding.object) not in objects
-    }
-    own = ((index, each.cluster.name, each.finding) for index, each in taken.items())
-    failed = [i for i, name, f in own if (name, f.key) in after or (name, f.object) in new]
-    return failed or (list(taken)[-1:] if new else [])
+        return last_fix
+    patched_objects = {(entry.cluster.name, entry.finding.object) for entry in patched.values()}
+    objects_with_new_findings = set()
+    for (cluster_name, key), finding in after.items():
+        if (cluster_name, key) in before:
+            continue
+        # A warning about a patched object may be no new problem: an error may have hidden it.
+        is_patched = (cluster_name, finding.object) in patched_objects
+        if not (finding.severity is Severity.WARNING and is_patched):
+            objects_with_new_findings.add((cluster_name, finding.object))
+
+    failed = []
+    for index, entry in patched.items():
+        remains = (entry.cluster.name, entry.finding.key) in after
+        if remains or (entry.cluster.name, entry.finding.object) in objects_with_new_findings:
+            failed.append(index)
+    if not failed and objects_with_new_findings:
+        return last_fix
+    return failed
 
 
-def _serious(rendered: RenderedRepository, reports: Sequence[CheckReport]) -> _Findings:
-    """Return the errors, the warnings and the unread input, by their cluster and key."""
+def _serious_findings(rendered: RenderedRepository, reports: Sequence[CheckReport]) -> _Findings:
+    """Return the errors, the warnings and the findings about unreadable input, of all clusters."""
     return {
         (cluster.name, finding.key): finding
         for cluster, report in zip(rendered.clusters, reports, strict=True)
@@ -126,20 +179,25 @@ def _serious(rendered: RenderedRepository, reports: Sequence[CheckReport]) -> _F
 
 
 def _diffs(rendered: RenderedRepository, edits: Edits) -> list[str | None]:
-    """Return the patch of each file, or None if it must not be printed."""
+    """Return the diff of each edited file, or None for a diff that must not be printed.
+
+    A diff must not show a secret, or contain characters that are hidden in a terminal.
+    """
     diffs: list[str | None] = []
     for path, content in sorted(edits.items()):
         old = rendered.question.repository.tree.file(path)
         diff = unified_diff(path, old.content, content) if old else None
-        lines = (
-            (diff or "").replace("\t", "").replace("\r\n", "\n").replace("\ufeff", "").split("\n")
-        )
-        diffs.append(None if any(map(has_hidden_characters, (path, *lines))) else diff)
+        # Tabs, Windows line ends and a byte order mark are harmless.
+        text = (diff or "").replace("\t", "").replace("\r\n", "\n").replace("\ufeff", "")
+        hides_characters = any(map(has_hidden_characters, (path, *text.split("\n"))))
+        diffs.append(None if hides_characters else diff)
     return diffs
 
 
-def _shared(rendered: RenderedRepository, edits: Edits) -> Iterator[str]:
-    shown = rendered.question.repository.shown
+def _notes_on_shared_files(rendered: RenderedRepository, edits: Edits) -> Iterator[str]:
+    """Yield a note for each patched file that several kustomizations read."""
+    shown_path = rendered.question.repository.shown
     for path in sorted(edits):
-        if (users := list(map(shown, rendered.patcher.users_of(path))))[1:]:
-            yield f"the patch changes {shown(path)}, which {join_names(users)} use"
+        overlays = list(map(shown_path, rendered.patcher.users_of(path)))
+        if len(overlays) > 1:
+            yield f"the patch changes {shown_path(path)}, which {join_names(overlays)} use"

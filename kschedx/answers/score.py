@@ -1,4 +1,7 @@
-"""The `score` command's answer: the node that the scheduler would pick for a pod, and why."""
+"""The answer of `kschedx score`: the node that the scheduler would pick for a pod, and why.
+
+It runs one scheduling cycle for the pod, and reports the score that each plugin gives each node.
+"""
 
 from kschedx.answers.setup import Setup
 from kschedx.answers.targets import find_pod_named
@@ -19,6 +22,7 @@ def score(snapshot: Snapshot, target: str, namespace: str | None, setup: Setup) 
     scheduler = setup.scheduler_for(pod)
     scheduler.require(Ability.SCORE)
     view, cluster = as_new_pod(pod, setup.view_of(snapshot, scheduler))
+    # Only the fitting nodes matter, so skip the other nodes' further reasons, and preemption.
     attempt = scheduler.attempt(view, cluster, every_rule=False, dry_runs=False)
     report = score_report(attempt, version_assumed=setup.version_assumed)
     return replace(report, on_node=pod.spec.node_name)

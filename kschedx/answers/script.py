@@ -1,4 +1,10 @@
-"""The answer of `try`: what a kubectl command, or a script of them, would do."""
+"""The answer of `kschedx try`: what a kubectl command, or a script of them, would do.
+
+The commands, such as `kubectl scale` or `kubectl drain`, run in a simulated copy of the cluster.
+The report says how each command ends, what happens to the workloads, and how to avoid any risk. A
+rollout or a drain in the script also gets a report of its own inside it. A `CommandEnd` records how
+one command, or one step of a command, has ended.
+"""
 
 from collections.abc import Sequence
 from functools import partial
@@ -16,6 +22,7 @@ from kschedx.answers.upgrade import (
     rollout_report,
     rollout_with_fixes,
 )
+from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
 from kschedx.base.words import join_few_names
 from kschedx.changes.deploy.commands import Command, DrainNodes, UnreadLine, WaitFor
@@ -41,6 +48,7 @@ from kschedx.output.reports.what_if import ScriptReport, TriedCommand
 from kschedx.replay.simulate.initial_state import SIMULATED_UID_PREFIX
 
 _AT_ONCE: Final = "commands follow each other at once, except for those that wait"
+"""An assumption of the simulation, which every report lists."""
 
 
 @with_work_limit
@@ -51,31 +59,31 @@ def try_script(
     options: UpgradeOptions,
     on_settled: OnSettled[ScriptReport] = ignore_unfinished,
 ) -> ScriptReport:
-    """Simulate the commands. Raises KschedxError if one fails, and none sends a request."""
+    """Simulate the commands, and search for fixes if they have a risk.
+
+    `on_settled` gets the report before that search, to show it early. Raises KschedxError if a line
+    cannot be read, or if nothing changes and kubectl fails before it sends a write.
+    """
     result = assess_with_use(partial(_assess, script, setup, options), snapshot, setup)
     run = as_script_run(result.worst)
     assessment = result.assessment
     assert run is not None
     commands = run.commands
     for command in commands:
-        if isinstance(command, UnreadLine):  # a script is never judged in part
+        if isinstance(command, UnreadLine):  # A verdict on only a part of a script would mislead.
             raise in_line(command.error, command.line)
     outcome = change_outcome(assessment)
     error = None
     if not any(end.changes for end in run.ends):
-        for end in run.ends:
-            refusal = end.refusal or next(iter(end.request.not_in_input), None)
-            if refusal is not None and end.command.program == "kubectl":
-                error = in_line(refusal, end.command.line)
-                if not end.request.refused:
-                    raise error
-                break
-        if outcome is ChangeOutcome.COMPLETES and not any(isinstance(c, WaitFor) for c in commands):
+        error = _first_refused_write(run)
+        # A command that waits, such as `kubectl rollout status`, completes without any change.
+        waits = any(isinstance(command, WaitFor) for command in commands)
+        if outcome is ChangeOutcome.COMPLETES and not waits:
             outcome = ChangeOutcome.NO_EFFECT
     rollout = rollout_report(result, setup, options) if result.rollouts else None
     plan = DrainPlan(timing=options.timing, fixes=options.fixes)
     drain = drain_report(result, setup, plan) if result.drain else None
-    sentences = _gains(result), answer_outlook(result), at_raised_maximum(result, run)
+    sentences = _describe_gains(result), answer_outlook(result), at_raised_maximum(result, run)
 
     report = ScriptReport(
         scheduler=setup.scheduler.name,
@@ -89,7 +97,7 @@ def try_script(
         effects=result.effects,
         assumptions=(describe_timing(options.timing), _AT_ONCE),
         search=result.search,
-        commands=tuple(_tried(command, run.ends) for command in commands),
+        commands=tuple(_report_command(command, run.ends) for command in commands),
         undone=tuple(risk.message for risk in assessment.risks if risk.code is RiskCode.UNDONE),
         rollout=rollout,
         drain=drain,
@@ -98,21 +106,38 @@ def try_script(
     if not options.fixes:
         return report
     on_settled(report, Settled.VERDICT if assessment.issues else Settled.ROWS)
-    found = ChangeFixes()
+    fixes = ChangeFixes()
     if assessment.risks or any(doubt.objects for doubt in assessment.doubts):
-        from kschedx.advice.problems.script import script_fixes  # an OK needs no search
+        # The import is local, so that a harmless script does not pay for loading the search.
+        from kschedx.advice.problems.script import script_fixes
 
-        found = script_fixes(result, run, wants_all=options.all_fixes)
-    more = *found.rows, *filter(None, [found.later_obstacle])
+        fixes = script_fixes(result, run, wants_all=options.all_fixes)
+    fix_rows = *fixes.rows, *filter(None, [fixes.later_obstacle])
     return replace(
         report,
-        rows=answer_rows(result, *setup.doubt_rows(snapshot), *more),
-        blamed=found.blamed,
-        fixes=found.items,
-        rejected_fixes=found.rejected,
-        rollout=rollout and rollout_with_fixes(rollout, result, found, options),
-        drain=drain and drain_with_fixes(drain, result, found),
+        rows=answer_rows(result, *setup.doubt_rows(snapshot), *fix_rows),
+        blamed=fixes.blamed,
+        fixes=fixes.items,
+        rejected_fixes=fixes.rejected,
+        rollout=rollout and rollout_with_fixes(rollout, result, fixes, options),
+        drain=drain and drain_with_fixes(drain, result, fixes),
     )
+
+
+def _first_refused_write(run: SimulatedScript) -> KschedxError | None:
+    """Return the error of the first failing kubectl command; None if no such command fails.
+
+    That error is a result only if the API server has refused a write. Any other, such as a name
+    that is not found, is a mistake in the question, and is raised.
+    """
+    for end in run.ends:
+        refusal = end.refusal or next(iter(end.request.not_in_input), None)
+        if refusal is not None and end.command.program == "kubectl":
+            error = in_line(refusal, end.command.line)
+            if not end.request.refused:
+                raise error
+            return error
+    return None
 
 
 def _assess(
@@ -123,68 +148,82 @@ def _assess(
 
 
 def _prediction(result: ChangeResult, run: SimulatedScript) -> str:
-    """Return what a script without a risk does."""
+    """Return the answer's opening words for the case that the script has no risk."""
+    # A script with exactly one drain or one rollout is described as that drain or rollout.
     if len(result.summaries) == 1:
-        return (
-            result.drain.prediction
-            if result.drain
-            else result.rollouts[0].prediction(result.effects)
-        )
-    subject = "the script" if run.commands[1:] else "the command"
-    if result.without_room_anyway and not result.effects:
-        return f"{subject} would stop or start no pod, and make no later run worse"
-    if run.deferred and not result.effects:
-        return f"the pods of {join_few_names(list(map(str, run.deferred)))} would run"
-    if ready := [
-        event.at for event in run.world.events if event.code == "ready" and result.effects
-    ]:
+        if result.drain:
+            return result.drain.prediction
+        return result.rollouts[0].prediction(result.effects)
+
+    subject = "the script" if len(run.commands) > 1 else "the command"
+    if result.effects:
+        ready_times = [event.at for event in run.world.events if event.code == "ready"]
+        if not ready_times:
+            return f"{subject} would complete"
         return (
             f"{subject} would complete, and the last new pod is "
-            f"Ready after about {format_rounded(max(ready))} {run.world.timing.assumed_start}"
+            f"Ready after about {format_rounded(max(ready_times))} {run.world.timing.assumed_start}"
         )
-    if result.effects:
-        return f"{subject} would complete"
+
+    # No workload gains or loses a pod while the script runs.
+    if result.without_room_anyway:  # These CronJobs had no room before the change either.
+        return f"{subject} would stop or start no pod, and make no later run worse"
+    if run.deferred:  # These objects, such as CronJobs, get their pods only after the script.
+        return f"the pods of {join_few_names(list(map(str, run.deferred)))} would run"
     if any(end.changes for end in run.ends):
         return "no pod stops or starts, and the running pods could be replaced as before"
-    first, *others = {end.command.without_effect for end in run.ends}
-    if all(end.request.writes for end in run.ends):
-        first = first or "it changes no field that scheduling reads"
-    return f"{subject} would stop or start no pod{f', as {first}' if first and not others else ''}"
+    # A reason is given only if it is the same for all commands.
+    reason, *other_reasons = {end.command.without_effect for end in run.ends}
+    if not reason and all(end.request.writes for end in run.ends):
+        reason = "it changes no field that scheduling reads"
+    if reason and not other_reasons:
+        return f"{subject} would stop or start no pod, as {reason}"
+    return f"{subject} would stop or start no pod"
 
 
-def _gains(result: ChangeResult) -> str:
-    """Return sentences on who rolls out and who gets more Ready pods, unless a summary says it."""
+def _describe_gains(result: ChangeResult) -> str:
+    """Return sentences on the workloads that a harmless script rolls out or scales.
+
+    Leave out what the summary of a rollout already says. The result is empty unless the verdict is
+    OK.
+    """
     if result.assessment.verdict is not Verdict.OK:
         return ""
     rollouts = result.rollouts if len(result.summaries) > 1 else ()
-    scaled = {each.worst.owner for each in rollouts if each.only_scales}
-    rolled = {each.worst.owner for each in rollouts} - scaled
+    scaled = {rollout.worst.owner for rollout in rollouts if rollout.only_scales}
+    rolled_out = {rollout.worst.owner for rollout in rollouts} - scaled
     # The effects have the lowest share of Ready pods first, so a short list keeps the worst.
-    lows = [
-        f"{each.workload} {ready_clause(each)}"
-        for each in result.effects
-        if each.owner in rolled and each.expected
+    rollout_clauses = [
+        f"{effect.workload} {ready_clause(effect)}"
+        for effect in result.effects
+        if effect.owner in rolled_out and effect.expected
     ]
-    said = result.summaries if main_summary(result) else ()
-    ends = [
-        f"{each.workload} with {each.after.min} of {each.wanted} pods Ready"
-        for each in result.effects
-        if each.owner in scaled or (each.after.min > each.before and each.owner not in said)
-    ]
-    sentences = {"rolls out": lows, "leaves": ends}
-    return " ".join(
-        f"It {verb} {join_few_names(names)}." for verb, names in sentences.items() if names
-    )
+    summarized = result.summaries if main_summary(result) else ()
+    final_states = []
+    for effect in result.effects:
+        gains_pods = effect.after.min > effect.before
+        if effect.owner in scaled or (gains_pods and effect.owner not in summarized):
+            final_states.append(
+                f"{effect.workload} with {effect.after.min} of {effect.wanted} pods Ready"
+            )
+    sentences = []
+    if rollout_clauses:
+        sentences.append(f"It rolls out {join_few_names(rollout_clauses)}.")
+    if final_states:
+        sentences.append(f"It leaves {join_few_names(final_states)}.")
+    return " ".join(sentences)
 
 
-def _tried(command: Command, ends: Sequence[CommandEnd]) -> TriedCommand:
-    parts = [_outcome_and_objects(end) for end in ends if end.whole is command]
-    outcome = min((outcome for outcome, _ in parts), key=attrgetter("rank"), default=None)
-    objects = dict.fromkeys(name for _, names in parts for name in names)
+def _report_command(command: Command, ends: Sequence[CommandEnd]) -> TriedCommand:
+    """Return the report's entry for a command: the worst outcome of its steps, and its objects."""
+    steps = [_outcome_and_objects(end) for end in ends if end.whole is command]
+    outcome = min((outcome for outcome, _ in steps), key=attrgetter("rank"), default=None)
+    objects = dict.fromkeys(name for _, names in steps for name in names)
     return TriedCommand(command.line, command.verb, tuple(objects), outcome, command.program)
 
 
 def _outcome_and_objects(end: CommandEnd) -> tuple[ChangeOutcome, list[ObjectName]]:
+    """Return how one step of a command has ended, and the objects that it was about."""
     command = end.command
     request = end.request
     outcome = ChangeOutcome.COMPLETES
@@ -197,7 +236,9 @@ def _outcome_and_objects(end: CommandEnd) -> tuple[ChangeOutcome, list[ObjectNam
     elif command.without_effect or (command.may_change and not end.changes):
         outcome = ChangeOutcome.NO_EFFECT
     items = [write.item for write in request.changes]
+    # A drain and a wait are about the objects that they name, whether or not they write them.
     if isinstance(command, DrainNodes | WaitFor):
         items = request.found
+    # The objects that only the simulation has created would have other names in the cluster.
     real = (item for item in items if not item.metadata.uid.startswith(SIMULATED_UID_PREFIX))
     return outcome, list(map(ObjectName.of, real))

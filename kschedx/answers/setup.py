@@ -1,4 +1,9 @@
-"""Setup: the schedulers, autoscaler settings and API server release that a command uses."""
+"""The schedulers, autoscaler settings and Kubernetes release that a command works with.
+
+A snapshot holds the objects of a cluster, but predictions also depend on the programs that act on
+them. `set_up` chooses the models of those programs, from the user's options and the version in the
+snapshot. The resulting `Setup` is passed to every function that computes an answer.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +29,7 @@ from kschedx.replay.schedulers.factory import engine_of, make_schedulers, releas
 from kschedx.replay.schedulers.kube.configuration import DEFAULT_SCHEDULER, KubeBasedName
 from kschedx.replay.simulate.effect import Effect
 
-if TYPE_CHECKING:  # few answers need the simulation: it is loaded for them alone
+if TYPE_CHECKING:  # These modules are loaded only by the few commands that need them.
     from kschedx.model.snapshot.live.metrics import MetricsReader
     from kschedx.replay.simulate.control_plane import ControlPlane
 
@@ -37,18 +42,20 @@ class Setup(Record):
     scheduler: Scheduler
     """The main scheduler."""
     others: Mapping[str, Scheduler] = field(default_factory=dict)
+    """The schedulers for pods with another `schedulerName`, such as "volcano", by that name."""
     version_assumed: bool = False
     """Whether the scheduler's version is a guess."""
     autoscaler: AutoscalerSettings = AutoscalerSettings()
     request: SchedulerChoice = SchedulerChoice()
+    """The user's choice of scheduler, from which this setup was made."""
     known_cluster: ClusterView | None = None
     """The view of the cluster, if it was built while the cluster was read."""
     source: str = ""
     """What was read, such as "context prod" or "cluster.json"."""
     effects: tuple[Effect, ...] = ()
-    """What the changes of --with and --without have done to workloads."""
+    """What the what-if changes of --with and --without have done to workloads."""
     replaced: Mapping[str, ObjectName] = field(default_factory=dict)
-    """The workload of each pod that those changes have stopped."""
+    """For each pod that the what-if changes have stopped, its workload."""
     read_metrics: MetricsReader | None = None
     """The function that asks a live cluster what pods use; None if it has no metrics API."""
 
@@ -60,7 +67,7 @@ class Setup(Record):
         return ClusterView.of(snapshot, scheduler.accounting)
 
     def with_pseudonyms(self, name_of: Callable[[str], str]) -> Setup:
-        """Return a copy for use with a redacted snapshot."""
+        """Return a copy for a redacted snapshot. `name_of` gives a scheduler name's pseudonym."""
         names = tuple(
             replace(other, name=name_of(other.name)) for other in self.request.other_names
         )
@@ -79,11 +86,14 @@ class Setup(Record):
 
     @property
     def version_rows(self) -> list[Row]:
-        """The doubts about the scheduler's version. A short answer has them in its footer."""
+        """The doubts about the scheduler's version, as rows that only --details shows."""
         return [Row(Label.UNSURE, text, is_detail=True) for text in self.scheduler.doubts]
 
     def doubt_rows(self, snapshot: Snapshot) -> tuple[Row, ...]:
-        """Return the doubts about the input and the scheduler, which concern any answer."""
+        """Return the lines that every answer gets: doubts about the input and the scheduler.
+
+        If --with or --without has already cost a workload pods, a note says that too.
+        """
         rows = [*(Row(Label.UNSURE, text) for text in snapshot.warnings), *self.version_rows]
         if self.effects and (loss := loss_clause(self.effects)):
             rows.append(Row(Label.NOTE, f"even before that, with your changes, {loss}"))
@@ -139,7 +149,8 @@ def control_plane(
     autoscaling: Autoscaling | None,
     others: Mapping[str, Scheduler] = MappingProxyType({}),
 ) -> ControlPlane:
-    """Create a simulated control plane."""
+    """Create the simulated control plane that runs the schedulers and controllers over time."""
+    # The imports are local, because few commands need the simulation.
     from kschedx.diagnosis.explain.broken_actors import BrokenActors
     from kschedx.replay.simulate.control_plane import ControlPlane
     from kschedx.replay.simulate.refusals import Refusals
@@ -161,32 +172,37 @@ def other_names(snapshot: Snapshot) -> Iterator[KubeBasedName]:
     Known names are looked up in a built-in list. An unknown name is included if the scheduling
     messages of its pods look like those of kube-scheduler.
     """
-    labels = {label for node in snapshot.all(Node).values() for label in node.labels}
-    by_name: dict[str, list[Pod]] = {
-        name: []  # a manifest may name it before any pod does
+    node_labels = {label for node in snapshot.all(Node).values() for label in node.labels}
+    # A node label shows that some schedulers are built into the cluster. They count even without
+    # pods, because a manifest may name them.
+    pods_by_scheduler: dict[str, list[Pod]] = {
+        name: []
         for name, product in SCHEDULERS.items()
-        if isinstance(product, KubeBased) and product.node_label in labels
+        if isinstance(product, KubeBased) and product.node_label in node_labels
     }
     for pod in snapshot.all(Pod).values():
         if pod.spec.scheduler_name != DEFAULT_SCHEDULER:
-            by_name.setdefault(pod.spec.scheduler_name, []).append(pod)
-    for name, pods in sorted(by_name.items()):
+            pods_by_scheduler.setdefault(pod.spec.scheduler_name, []).append(pod)
+    for name, pods in sorted(pods_by_scheduler.items()):
         product = SCHEDULERS.get(name) or BY_DOMAIN.get(name.rpartition("/")[0])
         if product is None and _writes_as_kube_scheduler(pods):
             product = UNLISTED
         if isinstance(product, KubeBased):
-            built_in = product.node_label in labels
-            yield KubeBasedName(name, product, runs=built_in or any(map(_was_tried, pods)))
+            is_built_in = product.node_label in node_labels
+            yield KubeBasedName(name, product, runs=is_built_in or any(map(_was_tried, pods)))
 
 
 def _was_tried(pod: Pod) -> bool:
+    """Return whether a scheduler has handled the pod, which shows that the scheduler runs."""
     condition = pod.condition("PodScheduled")
+    # The API server, and not a scheduler, sets the reason SchedulingGated.
     return bool(pod.spec.node_name) or (
         condition is not None and condition.reason != "SchedulingGated"
     )
 
 
 def _writes_as_kube_scheduler(pods: Sequence[Pod]) -> bool:
+    """Return whether a pod has a message in kube-scheduler's form, "0/3 nodes are available"."""
     from kschedx.diagnosis.explain.reported.agreement import parse_fit_error
 
     conditions = filter(None, (pod.condition("PodScheduled") for pod in pods))

@@ -1,10 +1,16 @@
-"""Finds and explains any object that an alert can name, such as a workload, a claim or a node."""
+"""Explains the objects other than pods that `kschedx why` can be asked about.
+
+An alert may name a Deployment, a CronJob, a claim, a PodDisruptionBudget, a node or a namespace. A
+`Subject` is such an object together with its pods and their state. This module finds the object and
+diagnoses its own problems, such as pods that cannot be created. Its Pending pods are explained
+separately.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from kschedx.advice.pipeline import ManualProblem, advise
 from kschedx.advice.remedies.diagnosis_steps.proposals import Proposals
@@ -50,38 +56,48 @@ from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.output.reports.explanation import ExplainedWorkload, ReportedDiagnosis
 from kschedx.replay.engine.scheduler import Ability
 
-if TYPE_CHECKING:
-    pass
-
 OTHER_SUBJECTS: Final = (CronJob, PersistentVolumeClaim, PodDisruptionBudget, Node, Namespace)
 """The kinds besides pods and workloads that `why` can be asked about."""
 OTHER_WORDS: Final = ("cronjob", "pvc", "pdb", "node", "ns")
-"""The names of these kinds, for hints."""
-_PROVISIONING: Final = ("ExternalProvisioning", "ProvisioningFailed")
+"""The words for the kinds of `OTHER_SUBJECTS` that hints suggest to the user."""
+_PROVISIONING_REASONS: Final = ("ExternalProvisioning", "ProvisioningFailed")
+"""The reasons of events which show that a volume for a claim has been requested."""
 
 
 def find_other_subject(snapshot: Snapshot, target: str, namespace: str | None) -> Object | None:
-    """Find the object "KIND/NAME" or "KIND/NAMESPACE/NAME" of one of those kinds; else None."""
+    """Find the object that "KIND/NAME" or "KIND/NAMESPACE/NAME" names.
+
+    Return None unless the kind is one of `OTHER_SUBJECTS`. Raises KschedxError unless exactly one
+    object matches; only a namespace need not be in the snapshot.
+    """
     kind = kind_meant(snapshot, target, namespace)
-    names = target.split("/")[1:]
+    path = target.split("/")[1:]
     if kind is None or kind.type not in OTHER_SUBJECTS:
         return None
-    if not all(names) or len(names) > 1 + kind.namespaced:
+    max_length = 2 if kind.namespaced else 1
+    if not all(path) or len(path) > max_length:
         return None
-    if len(names) == 1 and snapshot.get(Pod, target) is not None:
-        return None  # a namespace may be called "node"
+    if len(path) == 1 and snapshot.get(Pod, target) is not None:
+        return None  # "node/x" is the pod x, in a namespace that is called "node".
     if kind.type is Node:
-        return find_node(snapshot, names[0])
+        return find_node(snapshot, path[0])
     if kind.type is Namespace:
-        return snapshot.get(Namespace, names[0]) or Namespace(metadata=ObjectMeta(names[0]))
-    if kind.type is CronJob and not snapshot.read(CronJob):  # its Jobs show enough
-        owners = (cron_job_of(job, snapshot) for job in snapshot.all(Job).values())
-        snapshot = snapshot.with_objects(filter(None, owners))
-    return find_named(snapshot, kind, names[-1], names[0] if names[1:] else namespace)
+        return snapshot.get(Namespace, path[0]) or Namespace(metadata=ObjectMeta(path[0]))
+    if kind.type is CronJob and not snapshot.read(CronJob):
+        # The CronJobs were not read, but their Jobs show enough about them.
+        cron_jobs = (cron_job_of(job, snapshot) for job in snapshot.all(Job).values())
+        snapshot = snapshot.with_objects(filter(None, cron_jobs))
+    if len(path) > 1:
+        namespace = path[0]
+    return find_named(snapshot, kind, path[-1], namespace)
 
 
 def subject_for(item: Object | ResourcePods, snapshot: Snapshot, server: Release) -> Subject:
-    """Return an object with the pods that it owns, that use it, or that it covers or runs."""
+    """Return an object together with its pods and their state.
+
+    The pods of a claim are those that use it, and the pods of a budget are those that it covers.
+    The pods of a node are those that run on it or wait for it.
+    """
     if isinstance(item, ResourcePods):
         return item.subject(snapshot, server)
     if isinstance(item, Workload):
@@ -95,6 +111,7 @@ def subject_for(item: Object | ResourcePods, snapshot: Snapshot, server: Release
             replace(refusal, clause="its deletion has not finished") for refusal in deletion
         )
         return Subject(item, (), replace(state, not_created=causes))
+    # A node has no namespace, so the pods of all namespaces are considered for it.
     pods = [pod for pod in snapshot.all(Pod).values() if item.namespace in ("", pod.namespace)]
     if isinstance(item, PodDisruptionBudget):
         covered = set(BudgetIndex({key_of(item): item}).covered(pods).get(key_of(item), ()))
@@ -102,10 +119,12 @@ def subject_for(item: Object | ResourcePods, snapshot: Snapshot, server: Release
     elif isinstance(item, Node):
         pods = [pod for pod in pods if item.name in (pod.spec.node_name, _awaited_node(pod))]
     else:
-        pods = [
-            p for p in pods if any(claim_name(p, volume) == item.name for volume in p.spec.volumes)
-        ]
+        pods = [pod for pod in pods if _uses_claim(pod, item.name)]
     return Subject(item, pods, state_of_pods(Owner.of(item), pods))
+
+
+def _uses_claim(pod: Pod, name: str) -> bool:
+    return any(claim_name(pod, volume) == name for volume in pod.spec.volumes)
 
 
 def _awaited_node(pod: Pod) -> str:
@@ -114,87 +133,115 @@ def _awaited_node(pod: Pod) -> str:
         return ""
     affinity = pod.spec.affinity and pod.spec.affinity.node_affinity
     terms = affinity.required.node_selector_terms if affinity and affinity.required else ()
+    # The DaemonSet controller ties each pod to its node with `matchFields` on the node's name.
     names = [
         name for term in terms for requirement in term.match_fields for name in requirement.values
     ]
-    named = pod.spec.node_selector.get("kubernetes.io/hostname", "")
-    return names[0] if len(names) == 1 else named or pod.status.nominated_node_name
+    if len(names) == 1:
+        return names[0]
+    hostname = pod.spec.node_selector.get("kubernetes.io/hostname", "")
+    return hostname or pod.status.nominated_node_name
 
 
 def explain_subject(subject: Subject, replays: AllReplays) -> ExplainedWorkload:
     """Explain a workload or another object itself, apart from its Pending pods."""
-    return investigate_subject(subject, replays)[0]
+    explained, _ = investigate_subject(subject, replays)
+    return explained
 
 
 def investigate_subject(
     subject: Subject, replays: AllReplays
 ) -> tuple[ExplainedWorkload, Investigation | None]:
-    """Like `explain_subject`, with what `with_tested_fixes` needs; None if it has nothing to do."""
+    """Return the result of `explain_subject`, and the investigation for `with_tested_fixes`.
+
+    The investigation is None if no fixes can be simulated.
+    """
     from kschedx.diagnosis.explain.diagnoses.workloads.states import PodsNotReady, WorkloadDiagnosis
 
-    if (unused := _explain_unused_claim(subject, replays)) is not None:
-        return unused, None
-    found = investigate(replays.evidence_of(subject))
-    diagnosis = found.diagnosis
+    if (unused_claim := _explain_unused_claim(subject, replays)) is not None:
+        return unused_claim, None
+    investigation = investigate(replays.evidence_of(subject))
+    diagnosis = investigation.diagnosis
     assert isinstance(diagnosis, WorkloadDiagnosis)
-    is_fault = diagnosis.is_finding(found.evidence)
+    is_fault = diagnosis.is_finding(investigation.evidence)
+    # Only pods that fail to become Ready suggest that the template's last change does harm.
     if not (is_fault and isinstance(diagnosis, PodsNotReady)):
-        found = replace(found, leads=tuple(map(_without_blaming_the_change, found.leads)))
-    explained = _explained(subject, found, is_fault=is_fault or found.decisive_lead is not None)
-    return explained, found if Ability.SIMULATE in replays.setup.scheduler.abilities else None
+        leads = tuple(map(_without_blaming_the_change, investigation.leads))
+        investigation = replace(investigation, leads=leads)
+    is_fault = is_fault or investigation.decisive_lead is not None
+    explained = _build_explanation(subject, investigation, is_fault=is_fault)
+    can_simulate = Ability.SIMULATE in replays.setup.scheduler.abilities
+    return explained, investigation if can_simulate else None
 
 
 def with_tested_fixes(
-    explained: ExplainedWorkload, found: Investigation, replays: AllReplays
+    explained: ExplainedWorkload, investigation: Investigation, replays: AllReplays
 ) -> ExplainedWorkload:
-    """Search for the fixes of a workload itself."""
+    """Return the explanation with fixes for the workload itself, found by simulations."""
     from kschedx.advice.problems.workload import WorkloadProblem
 
-    problem = WorkloadProblem(found, partial(control_plane_of, replays.setup, replays.snapshot))
+    problem = WorkloadProblem(
+        investigation, partial(control_plane_of, replays.setup, replays.snapshot)
+    )
     return replace(explained, fixes=advise(problem))
 
 
 def _without_blaming_the_change(lead: Lead) -> Lead:
-    """Make the last change of a template a mere fact, as nothing shows that it does harm."""
+    """Demote a lead, which is a suspected cause, to a remark if it blames the last rollout.
+
+    Other leads are returned unchanged, and so is a rollout with an evidently wrong value.
+    """
     is_mistake = lead.facts is not None and lead.facts.meant is not None
-    is_change = lead.code == "revision-changed" and not is_mistake
-    return (
-        replace(lead, certainty=Certainty.POSSIBLE, in_headline=False, facts=None)
-        if is_change
-        else lead
-    )
+    if lead.code != "revision-changed" or is_mistake:
+        return lead
+    return replace(lead, certainty=Certainty.POSSIBLE, in_headline=False, facts=None)
 
 
-def _explained(subject: Subject, found: Investigation, *, is_fault: bool) -> ExplainedWorkload:
+def _build_explanation(
+    subject: Subject, investigation: Investigation, *, is_fault: bool
+) -> ExplainedWorkload:
+    """Return the report's entry for a subject, with the fixes that need no simulation."""
     return ExplainedWorkload(
         *(getattr(subject.state, name) for name in WorkloadState.__struct_fields__),
-        diagnosis=ReportedDiagnosis.of(found),
-        fixes=advise(ManualProblem(Proposals(found).manual_steps)),
+        diagnosis=ReportedDiagnosis.of(investigation),
+        fixes=advise(ManualProblem(Proposals(investigation).manual_steps)),
         is_fault=is_fault,
     )
 
 
 def _explain_unused_claim(subject: Subject, replays: AllReplays) -> ExplainedWorkload | None:
-    """Explain an unbound claim that no pod uses, by the diagnosis of a pod that would use it."""
+    """Explain an unbound claim that no pod uses, by the diagnosis of a pod that would use it.
+
+    Return None if the subject is no such claim, or if that pod shows no problem of the claim.
+    """
     claim = subject.item
     if not isinstance(claim, PersistentVolumeClaim) or subject.state.existing:
         return None
     snapshot = replays.snapshot
-    is_asked_for = snapshot.lacks_pods and latest_event(snapshot, claim, *_PROVISIONING)
+    # With WaitForFirstConsumer, an unused claim is meant to stay unbound. But if the input lacks
+    # some pods, an event on provisioning shows that one of them has asked for the volume.
+    is_asked_for = snapshot.lacks_pods and latest_event(snapshot, claim, *_PROVISIONING_REASONS)
     if claim.status.phase == "Bound" or (waits_for_first_pod(claim, snapshot) and not is_asked_for):
         return None
     from kschedx.diagnosis.explain.diagnoses.scheduler.not_replayed import shown_state
     from kschedx.diagnosis.explain.diagnoses.storage.claims import ClaimDiagnosis
 
+    # The made-up pod tolerates every taint, so that only the claim can keep it Pending.
     volume = Volume("data", persistent_volume_claim=ClaimVolume(claim.name))
     spec = PodSpec(volumes=(volume,), tolerations=(Toleration(operator="Exists"),))
     pod = Pod(metadata=ObjectMeta(f"user-of-{claim.name}", claim.namespace), spec=spec)
     pod = admit_copy(pod, Admission(replays.snapshot, replays.setup.server), uid="")
-    found = investigate(replays.of(pod).evidence(pod))
-    if not (isinstance(found.diagnosis, ClaimDiagnosis) or shown_state(found.evidence)):
+    investigation = investigate(replays.of(pod).evidence(pod))
+    if not (
+        isinstance(investigation.diagnosis, ClaimDiagnosis) or shown_state(investigation.evidence)
+    ):
         return None
-    is_young = getattr(found.diagnosis, "overdue", None) is False and found.decisive_lead is None
-    explained = _explained(subject, found, is_fault=not is_young)
+    # A claim that is not yet overdue may simply still be provisioning.
+    is_young = (
+        getattr(investigation.diagnosis, "overdue", None) is False
+        and investigation.decisive_lead is None
+    )
+    explained = _build_explanation(subject, investigation, is_fault=not is_young)
     diagnosis = replace(explained.diagnosis, state="would keep a pod Pending")
     if not replays.snapshot.lacks_pods:
         diagnosis = diagnosis.with_rows(Row(Label.FOUND, "no pod uses the claim"))
@@ -202,33 +249,36 @@ def _explain_unused_claim(subject: Subject, replays: AllReplays) -> ExplainedWor
 
 
 def effect_on_cron_job(pod: Pod, replays: AllReplays) -> tuple[str, ...]:
-    """Return a clause if a Pending pod belongs to a CronJob whose runs pile up or are skipped."""
+    """Return a clause if a Pending pod makes its CronJob's runs pile up or be skipped; else ()."""
     snapshot = replays.snapshot
     owner = pod.metadata.controller
     job = snapshot.get(Job, f"{pod.namespace}/{owner.name}") if owner and pod.pending else None
-    cron = cron_job_of(job, snapshot) if job is not None else None
-    if cron is None:
+    cron_job = cron_job_of(job, snapshot) if job is not None else None
+    if cron_job is None:
         return ()
-    of_cron_job = explain_subject(
-        subject_for(cron, snapshot, replays.setup.server), replays
-    ).diagnosis
-    if of_cron_job.code != "jobs-unfinished":
+    subject = subject_for(cron_job, snapshot, replays.setup.server)
+    diagnosis = explain_subject(subject, replays).diagnosis
+    if diagnosis.code != "jobs-unfinished":
         return ()
-    return (f"this affects CronJob {cron.name}: {of_cron_job.reason}",)
+    return (f"this affects CronJob {cron_job.name}: {diagnosis.reason}",)
 
 
 def faulty_workloads(
     replays: AllReplays, namespace: str | None, selector: Selector = EVERYTHING
 ) -> Iterator[ExplainedWorkload]:
     """Yield the workloads that lack pods or are stuck, if something shows why."""
-    for each in troubled_workloads(replays.snapshot, namespace, replays.setup.server, selector):
-        explained = explain_subject(Subject(*each), replays)
+    troubled = troubled_workloads(replays.snapshot, namespace, replays.setup.server, selector)
+    for workload, pods, state in troubled:
+        subject = Subject(workload, pods, state)
+        explained = explain_subject(subject, replays)
         if replays.snapshot.lacks_pods:
             from kschedx.diagnosis.explain.diagnoses.workloads.states import unseen_pods
 
-            unseen = unseen_pods(replays.evidence_of(Subject(*each)))
+            # The workload's status may count pods that the input does not have.
+            unseen = unseen_pods(replays.evidence_of(subject))
             explained = replace(explained, existing=explained.existing + unseen)
         diagnosis = explained.diagnosis
+        # "pods-missing" names no cause by itself, so it needs a lead that does.
         has_cause = diagnosis.code != "pods-missing" or any(
             lead.in_headline for lead in diagnosis.leads
         )
@@ -241,6 +291,7 @@ def require_namespace(snapshot: Snapshot, name: str | None) -> None:
     known = snapshot.all(Namespace)
     if name is None or name in known or not (known and snapshot.complete):
         return
-    if not any(name in places for places in (snapshot.read_in or {}).values()):
+    # `read_in` has, for each kind, the namespaces in which its objects were read.
+    if not any(name in namespaces for namespaces in (snapshot.read_in or {}).values()):
         hint = did_you_mean(closest_names(name, known)) or None
         raise KschedxError("no-such-namespace", f"namespace {name} does not exist", hint=hint)

@@ -1,6 +1,8 @@
-"""Builds the file that the `snapshot` command writes.
+"""Builds the file that `kschedx snapshot` writes, so that a cluster can be examined offline.
 
-It also checks that redacting the snapshot changes no scheduling result.
+With --redact, private names are replaced by pseudonyms, so that the file can be shared. That must
+not change any answer. The scheduler is therefore run for every Pending pod before and after the
+redaction, and nothing is written if the two results differ in more than their names.
 """
 
 from collections import deque
@@ -39,8 +41,8 @@ from kschedx.replay.engine.traces import PluginResult
 
 GATED: Final = "Scheduling is blocked due to non-empty scheduling gates"
 """The message that an API server records for a pod with scheduling gates."""
-_KIND: Final = lazy_compile(r"[A-Z][A-Za-z0-9]*\.[a-z0-9.-]+")
-"""Matches a custom kind with its group, such as that of an owner which may not be listed."""
+_CUSTOM_KIND: Final = lazy_compile(r"[A-Z][A-Za-z0-9]*\.[a-z0-9.-]+")
+"""Matches a custom kind with its API group, such as "Cluster.postgresql.cnpg.io"."""
 
 
 class TakenSnapshot(Record):
@@ -78,43 +80,48 @@ def take_snapshot(  # noqa: PLR0913 - the options of the command
         from kschedx.answers.live_use import with_use_to_save
 
         snapshot = with_use_to_save(snapshot, setup)
-    replayed = dropped = 0
+    replayed_count = 0
+    dropped_count = 0
     with_tables = not plain and len(snapshot.all(Pod)) > LARGE_PODS
     if redact:
         redaction = Redaction(snapshot, setup.configured_texts)
-        messages, replayed, dropped = _check_redaction(snapshot, redaction, setup, on_progress)
-        taken = redaction.with_messages(messages)
+        messages, replayed_count, dropped_count = _check_redaction(
+            snapshot, redaction, setup, on_progress
+        )
+        saved = redaction.with_messages(messages)
         content = redaction.check_for_leaks(
-            encode_snapshot(taken, redacted=True), messages.values()
+            encode_snapshot(saved, redacted=True), messages.values()
         )
-        if with_tables:  # they have the same texts as the objects, which are easier to search
+        if with_tables:
+            # Tables hold the same texts as plain objects, but are harder to search. So run the
+            # leak check to its end on the plain form, and discard those bytes.
             deque(content, maxlen=0)
-            content = encode_snapshot(taken, redacted=True, with_tables=True)
+            content = encode_snapshot(saved, redacted=True, with_tables=True)
     else:
-        taken = with_field_owners(trim_snapshot(snapshot, with_messages=with_messages), snapshot)
-        taken = with_template_facts(taken, snapshot, with_messages=with_messages)
-        taken = with_history(with_saved_fields(taken, snapshot), snapshot)
-        taken = replace(
-            taken, unread=frozenset(filter(_KIND.fullmatch, snapshot.unread)) | taken.unread
-        )
-        taken = with_short_digests(taken) if with_tables else taken
-        content = encode_snapshot(taken, with_tables=with_tables)
+        # Trim the snapshot, and then add back from the original what later commands need.
+        saved = with_field_owners(trim_snapshot(snapshot, with_messages=with_messages), snapshot)
+        saved = with_template_facts(saved, snapshot, with_messages=with_messages)
+        saved = with_history(with_saved_fields(saved, snapshot), snapshot)
+        unread_custom_kinds = frozenset(filter(_CUSTOM_KIND.fullmatch, snapshot.unread))
+        saved = replace(saved, unread=unread_custom_kinds | saved.unread)
+        saved = with_short_digests(saved) if with_tables else saved
+        content = encode_snapshot(saved, with_tables=with_tables)
     report = SnapshotReport(
         file=file,
         size_bytes=0,
-        kubernetes_version=taken.version,
-        taken_at=taken.taken_at,
+        kubernetes_version=saved.version,
+        taken_at=saved.taken_at,
         counts={
-            kind.name: len(taken.objects[kind.type])
+            kind.name: len(saved.objects[kind.type])
             for kind in kinds.ALL
-            if taken.objects.get(kind.type)
+            if saved.objects.get(kind.type)
         },
-        complete=taken.complete,
-        unread=tuple(sorted(taken.unread)),
+        complete=saved.complete,
+        unread=tuple(sorted(saved.unread)),
         redacted=redact,
         tables=with_tables,
-        replayed=replayed,
-        dropped_messages=dropped,
+        replayed=replayed_count,
+        dropped_messages=dropped_count,
         notes=snapshot.notes,
     )
     return TakenSnapshot(content, report)
@@ -126,44 +133,47 @@ def _check_redaction(
     """Replay the Pending pods before and after redaction, and compare the results.
 
     Return three values: the scheduler's message for each redacted pod, the number of replayed pods,
-    and the number of dropped messages. A pod's message from the real scheduler is dropped if the
-    replay does not reproduce it. Without nodes, it is kept if it can do without names.
-
-    Raises KschedxError if redaction changes a result.
+    and the number of dropped messages. Raises KschedxError if redaction changes a result.
     """
     before = setup.view_of(snapshot, setup.scheduler)
     after = setup.view_of(redaction.snapshot, setup.scheduler)
-    renamed = setup.with_pseudonyms(redaction.name)
-    old_sessions = _run_session(before, setup)
-    new_sessions = _run_session(after, renamed)
-    if old_sessions.groups != new_sessions.groups:
+    redacted_setup = setup.with_pseudonyms(redaction.name)
+    old_session = _run_session(before, setup)
+    new_session = _run_session(after, redacted_setup)
+    if old_session.groups != new_session.groups:
         raise _verdict_changed_error("a PodGroup")
     messages: dict[str, str] = {}
     dropped = 0
     for done, (key, pod) in enumerate(before.waiting.items(), 1):
-        twin = after.waiting[redaction.key(key)]
-        old = old_sessions.attempts.get(key) or setup.scheduler_for(pod.pod).attempt(pod, before)
-        new = new_sessions.attempts.get(twin.key) or renamed.scheduler_for(twin.pod).attempt(
-            twin, after
-        )
+        redacted_pod = after.waiting[redaction.key(key)]
+        # A batch scheduler has decided about its pods already, in the session.
+        old = old_session.attempts.get(key) or setup.scheduler_for(pod.pod).attempt(pod, before)
+        new = new_session.attempts.get(redacted_pod.key)
+        if not new:
+            new = redacted_setup.scheduler_for(redacted_pod.pod).attempt(redacted_pod, after)
         difference = next(_differences(old, new, redaction, before), None)
         if difference is not None:
             raise _verdict_changed_error(f"pod {key} ({difference})")
+
+        # The message that the real scheduler has recorded on the pod may hold private names. If the
+        # replay reproduces it, the replay's message for the redacted pod takes its place. Without
+        # nodes there is no replay, so the names are stripped if possible. Otherwise it is dropped.
         agreement = compare(pod.pod, Replayed.of(old))
         if agreement.status is AgreementStatus.AGREES and agreement.recorded:
-            messages[twin.key] = GATED if agreement.recorded == GATED else new.message
-        elif not snapshot.read(Node) and (plain := without_names(agreement.recorded)):
-            messages[twin.key] = plain
+            messages[redacted_pod.key] = GATED if agreement.recorded == GATED else new.message
+        elif not snapshot.read(Node) and (nameless := without_names(agreement.recorded)):
+            messages[redacted_pod.key] = nameless
         elif agreement.recorded:
             dropped += 1
         on_progress("Pending pods", done, len(before.waiting))
-    return messages, len(before.waiting) if snapshot.read(Node) else 0, dropped
+    replayed = len(before.waiting) if snapshot.read(Node) else 0
+    return messages, replayed, dropped
 
 
-def _verdict_changed_error(on: str) -> KschedxError:
+def _verdict_changed_error(subject: str) -> KschedxError:
     return KschedxError(
         "redaction-changes-verdict",
-        f"redaction would change the verdict on {on}; nothing was written",
+        f"redaction would change the verdict on {subject}; nothing was written",
         hint="this is a bug in kschedx, please report it",
         exit_code=EXIT_INTERNAL_ERROR,
     )
@@ -199,10 +209,11 @@ def _run_session(cluster: ClusterView, setup: Setup) -> _Session:
     except KschedxError:  # the scheduler itself fails, which the attempts show
         return _Session(attempts, ())
     groups = [batch.groups[key] for key in keys]
-    return _Session(
-        attempts,
-        [(group.phase, group.placed, [c.code for c in group.not_admitted]) for group in groups],
-    )
+    outcomes = []
+    for group in groups:
+        cause_codes = [cause.code for cause in group.not_admitted]
+        outcomes.append((group.phase, group.placed, cause_codes))
+    return _Session(attempts, outcomes)
 
 
 def _differences(
@@ -221,15 +232,16 @@ def _differences(
     yield from _differences_by_node(old, new, redaction)
     if set(map(redaction.name, old.winners)) != set(new.winners):
         yield "the chosen node"
-    nodes = old.preemption.candidates if old.preemption is not None else ()
+    candidate_nodes = old.preemption.candidates if old.preemption is not None else ()
     tied = {
         redaction.name(name)
-        for name in nodes
+        for name in candidate_nodes
         if _reorders_equal_pods(before.nodes[name], redaction)
     }
-    if _comparable_preemption(
-        old.preemption, tied, redaction.name, redaction.key
-    ) != _comparable_preemption(new.preemption, tied, str, str):
+    old_preemption = _comparable_preemption(old.preemption, tied, redaction.name, redaction.key)
+    # The new result has the pseudonyms already, so `str` leaves its names as they are.
+    new_preemption = _comparable_preemption(new.preemption, tied, str, str)
+    if old_preemption != new_preemption:
         yield "preemption"
 
 
@@ -240,22 +252,22 @@ def _reorders_equal_pods(node: NodeView, redaction: Redaction) -> bool:
     scheduler uses any order. Redaction replaces names with pseudonyms, which may sort differently:
     there are several kinds of names, and public ones such as "default" stay unchanged.
     """
-    equals: dict[object, list[str]] = {}
+    redacted_keys_by_rank: dict[object, list[str]] = {}
     for pod in sorted(node.pods, key=lambda pod: pod.key):
-        equals.setdefault((pod.priority, pod.pod.status.start_time), []).append(
-            redaction.key(pod.key)
-        )
-    return any(keys != sorted(keys) for keys in equals.values())
+        rank = pod.priority, pod.pod.status.start_time
+        redacted_keys_by_rank.setdefault(rank, []).append(redaction.key(pod.key))
+    return any(keys != sorted(keys) for keys in redacted_keys_by_rank.values())
 
 
 def _differences_by_node(old: Attempt, new: Attempt, redaction: Redaction) -> Iterator[str]:
+    """Yield the differences in which nodes were checked, their filter results and their scores."""
     traces = {redaction.name(node): trace for node, trace in old.traces.items()}
     if list(traces) != list(new.traces):
         yield "the checked nodes"
     for node, trace in traces.items():
-        twin = new.traces.get(node)
+        new_trace = new.traces.get(node)
         verdicts = list(map(_comparable_verdict, trace.verdicts))
-        if twin is None or verdicts != list(map(_comparable_verdict, twin.verdicts)):
+        if new_trace is None or verdicts != list(map(_comparable_verdict, new_trace.verdicts)):
             yield f"node {node}"
     totals = {redaction.name(node): dict(score.weighted) for node, score in old.scores.items()}
     if totals != {node: dict(score.weighted) for node, score in new.scores.items()}:
@@ -276,6 +288,7 @@ def _comparable_verdict(verdict: PluginResult | None) -> object:
 
 
 def _numbers(value: Any) -> Iterator[int | float]:
+    """Yield all numbers in a value of nested dicts, lists and tuples."""
     if isinstance(value, int | float):
         yield value
     elif isinstance(value, dict):
@@ -289,23 +302,25 @@ def _numbers(value: Any) -> Iterator[int | float]:
 def _comparable_preemption(
     preemption: Preemption | None,
     tied: Collection[str],
-    node: Callable[[str], str],
-    pod: Callable[[str], str],
+    map_node_name: Callable[[str], str],
+    map_pod_key: Callable[[str], str],
 ) -> object:
     """Return the parts of a preemption result that redaction must not change.
 
-    `node` and `pod` are functions that translate node names and pod keys for the comparison.
+    The two functions translate node names and pod keys for the comparison.
 
     On the nodes in `tied`, several pods are equally good victims, so their victims are left out.
     If there is any such node, the chosen node is left out too.
     """
     if preemption is None:
         return None
-    victims = {
-        node(name): None
-        if node(name) in tied
-        else ([pod(v.key) for v in candidate.victims], candidate.violations)
-        for name, candidate in preemption.candidates.items()
-    }
-    choice = None if tied else (set(map(node, preemption.best)), preemption.decided_by)
-    return preemption.eligible, victims, choice
+    victims_by_node: dict[str, object] = {}
+    for name, candidate in preemption.candidates.items():
+        node = map_node_name(name)
+        if node in tied:
+            victims_by_node[node] = None
+        else:
+            victims = [map_pod_key(victim.key) for victim in candidate.victims]
+            victims_by_node[node] = victims, candidate.violations
+    choice = None if tied else (set(map(map_node_name, preemption.best)), preemption.decided_by)
+    return preemption.eligible, victims_by_node, choice
