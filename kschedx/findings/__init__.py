@@ -1,1 +1,6 @@
-"""The logic of `check`, which finds the problems that applying a set of manifests would cause."""
+"""The logic of `kschedx check`, which finds the problems that applying manifests would cause.
+
+Each problem is reported as a `Finding` (`findings.py`), under one of the rules in `rules.py`. Start
+with `check.py`, which makes the findings. `settings.py`, `baseline.py`, `accept.py` and
+`fail_on.py` decide which of them are reported, and which make the command fail.
+"""

@@ -1,6 +1,11 @@
-"""The cluster that `check --no-cluster` assumes: it has room, and all that the manifests ask for.
+"""Invents the cluster in which `kschedx check --no-cluster` simulates the manifests.
 
-What fails in it fails for a reason in the manifests, or for lack of nodes or zones.
+This assumed cluster has nodes with practically unlimited room, and whatever the pods ask for: node
+labels, namespaces, priority classes and claims. So what fails in it fails for a reason in the
+manifests, or for lack of nodes or zones, as with 5 replicas that must keep apart on 3 nodes.
+
+Each distinct node selection of the pods gets its own group of nodes, called a pool. The "base" is
+the version of the manifests that was applied last.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -37,109 +42,152 @@ from kschedx.model.snapshot.snapshot import Snapshot, key_of, with_annotation
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.controllers.persistent_volumes import bind_immediate_claims
 
-_USUAL: Final[Mapping[str, tuple[str, ...]]] = {
+_USUAL_LABELS: Final[Mapping[str, tuple[str, ...]]] = {
     ZONE: ("zone-a", "zone-b", "zone-c"),
     "kubernetes.io/os": ("linux",),
     "kubernetes.io/arch": ("amd64",),
 }
-_ROOM: Final = {"cpu": "100k", "memory": "1Pi", "ephemeral-storage": "1Pi", "pods": "100k"}
-_UNKNOWN: Final = frozenset(
+"""The node labels that every cluster is assumed to have, with their values."""
+_NODE_CAPACITY: Final = {"cpu": "100k", "memory": "1Pi", "ephemeral-storage": "1Pi", "pods": "100k"}
+"""The capacity of an assumed node, which is so large that it never runs out."""
+_UNKNOWN_KINDS: Final = frozenset(
     kind.name
     for kind in kinds.ALL
     if kind.custom or kind in kinds.DEVICE_KINDS or kind.type is StorageClass
 )
-"""The kinds that nothing is assumed about. What depends on them is not checked."""
+"""The kinds that nothing is assumed about. Whatever depends on them is reported as not checked."""
 _Rule = tuple[str, str, tuple[str, ...]]
 """The key, operator and values of a selector's requirement."""
-_Choices = Mapping[str, Sequence[str]]
-"""For each key of a label, the values that it may have."""
+_LabelChoices = Mapping[str, Sequence[str]]
+"""For each label key, the values that the label may have. This also describes a pool."""
 
 
 def assumed_cluster(change: ManifestChange, nodes: int) -> Snapshot:
-    """Return an empty cluster for these manifests, with this many nodes of each kind."""
-    empty = Snapshot(complete=True, not_asked=_UNKNOWN, may_lack_fields=True, assumed_nodes=nodes)
-    versions = [each for each in (change.manifests, change.base) if each is not None]
-    pods = [pod for _, pod in _pods_of(change, empty)]
-    written = {(type(item), key_of(item)) for each in versions for item in each.items}
-    asked = (item for pod in pods for item in _named_by(pod))
-    lacking = [item for item in asked if (type(item), key_of(item)) not in written]
-    claims = [item for item in lacking if isinstance(item, PersistentVolumeClaim)]
-    machines = _nodes(pods, _pools(pods), nodes)
-    bound = bind_immediate_claims(claims, empty, Release())
-    return empty.with_objects((*lacking, *bound, *machines, *_neighbours(pods, machines)))
+    """Return a cluster that has all that the manifests need, with `nodes` nodes in each pool."""
+    empty = Snapshot(
+        complete=True, not_asked=_UNKNOWN_KINDS, may_lack_fields=True, assumed_nodes=nodes
+    )
+    pods = [pod for _, pod in _template_pods(change, empty)]
+    in_manifests = {
+        (type(item), key_of(item)) for manifests in _versions_of(change) for item in manifests.items
+    }
+    needed = (item for pod in pods for item in _objects_needed_by(pod))
+    missing = [item for item in needed if (type(item), key_of(item)) not in in_manifests]
+    claims = [item for item in missing if isinstance(item, PersistentVolumeClaim)]
+    assumed_nodes = _make_nodes(pods, _pools_selected_by(pods), nodes)
+    bound_storage = bind_immediate_claims(claims, empty, Release())
+    return empty.with_objects(
+        (*missing, *bound_storage, *assumed_nodes, *_invent_affinity_partners(pods, assumed_nodes))
+    )
+
+
+def _versions_of(change: ManifestChange) -> list[Manifests]:
+    """Return the new manifests, followed by the base if there is one."""
+    return [manifests for manifests in (change.manifests, change.base) if manifests is not None]
 
 
 def own_clusters(
     change: ManifestChange, cluster: Snapshot
 ) -> Iterator[tuple[Snapshot, set[ObjectName]]]:
-    """Yield smaller clusters, each with the workloads that should be checked in it too.
+    """Yield smaller assumed clusters, each with the workloads that should be checked in it too.
 
-    The pods of these workloads keep apart, and may use the nodes that are assumed for others. That
-    could hide that their own nodes are too few.
+    Pods that must keep apart may spread to the nodes that `cluster` has only for the sake of other
+    workloads. That could hide that their own pools have too few nodes. A smaller cluster has only
+    the pools of its workloads.
     """
     nodes = [NodeView(node) for node in cluster.all(Node).values()]
     if len(nodes) <= cluster.assumed_nodes:
-        return
-    by_workload: dict[ObjectName, list[Pod]] = {}
-    for name, pod in _pods_of(change, cluster):
-        by_workload.setdefault(name, []).append(pod)
-    every = [pod for pods in by_workload.values() for pod in pods]
-    groups: dict[tuple[str, ...], tuple[list[Node], set[ObjectName]]] = {}
-    for name, pods in by_workload.items():
+        return  # there are no more nodes than one pool has
+    pods_by_workload: dict[ObjectName, list[Pod]] = {}
+    for name, pod in _template_pods(change, cluster):
+        pods_by_workload.setdefault(name, []).append(pod)
+    all_pods = [pod for pods in pods_by_workload.values() for pod in pods]
+
+    # Workloads with the same pools share one cluster: its nodes, and the names of the workloads.
+    by_pools: dict[tuple[str, ...], tuple[list[Node], set[ObjectName]]] = {}
+    for name, pods in pods_by_workload.items():
         if not any(map(_keeps_apart, pods)):
             continue
-        rules = [*map(RequiredNodeAffinity.of, pods)]
-        pools = _pools(pods)
-        usable = sum(any(rule.matches(node) for rule in rules) for node in nodes)
-        machines = _nodes(every, pools, cluster.assumed_nodes)
-        far = [other for other in every if _pools([other]) != pools]
-        if usable > len(machines) and not any(_has_partner(pod, far) for pod in pods):
-            groups.setdefault(tuple(map(repr, pools)), (machines, set()))[1].add(name)
+        affinities = [RequiredNodeAffinity.of(pod) for pod in pods]
+        pools = _pools_selected_by(pods)
+        usable_count = sum(any(affinity.matches(node) for affinity in affinities) for node in nodes)
+        pool_nodes = _make_nodes(all_pods, pools, cluster.assumed_nodes)
+        if usable_count <= len(pool_nodes):
+            continue
+        # A pod that must run beside a pod of another pool does need that pool's nodes.
+        pods_of_other_pools = [other for other in all_pods if _pools_selected_by([other]) != pools]
+        if any(_has_affinity_partner(pod, pods_of_other_pools) for pod in pods):
+            continue
+        _, workloads = by_pools.setdefault(tuple(map(repr, pools)), (pool_nodes, set()))
+        workloads.add(name)
+
     empty = replace(cluster, objects={**cluster.objects, Node: {}, Pod: {}})
-    for machines, names in groups.values():
-        yield empty.with_objects((*machines, *_neighbours(every, machines))), names
+    for pool_nodes, workloads in by_pools.values():
+        yield (
+            empty.with_objects((*pool_nodes, *_invent_affinity_partners(all_pods, pool_nodes))),
+            workloads,
+        )
 
 
 def _keeps_apart(pod: Pod) -> bool:
-    """Return whether the number of nodes may limit the number of such pods."""
+    """Return whether the pod has required anti-affinity, topology spread or a host port.
+
+    The number of nodes may then limit the number of its replicas.
+    """
     spec = pod.spec
-    apart = (spec.affinity or Affinity()).pod_anti_affinity
-    ports = (port.host_port or spec.host_network for c in containers_of(spec) for port in c.ports)
-    return bool((apart and apart.required) or spec.topology_spread_constraints) or any(ports)
+    anti_affinity = (spec.affinity or Affinity()).pod_anti_affinity
+    if (anti_affinity and anti_affinity.required) or spec.topology_spread_constraints:
+        return True
+    # With hostNetwork, every port of a container is a host port.
+    ports = (port for container in containers_of(spec) for port in container.ports)
+    return any(port.host_port or spec.host_network for port in ports)
 
 
-def _is_one_per_node(pod: Pod) -> bool:
-    """Return whether more assumed nodes take more such pods. There are never more zones."""
+def _is_limited_by_node_count(pod: Pod) -> bool:
+    """Return whether more assumed nodes would take more replicas of the pod.
+
+    They would not if the pod only keeps apart by zone, because there are never more zones.
+    """
     keys = set(_topology_keys(pod.spec))
-    return _keeps_apart(pod) and (not keys or not keys <= _USUAL.keys())
+    has_only_fixed_domains = bool(keys) and keys <= _USUAL_LABELS.keys()
+    return _keeps_apart(pod) and not has_only_fixed_domains
 
 
-def _has_partner(pod: Pod, among: Iterable[Pod]) -> bool:
-    """Return whether the pod has a required pod affinity that one of these pods meets."""
+def _has_affinity_partner(pod: Pod, candidates: Iterable[Pod]) -> bool:
+    """Return whether the pod has a required pod affinity, and one of `candidates` meets it."""
     affinity = (pod.spec.affinity or Affinity()).pod_affinity
-    with suppress(SelectorError):
-        terms = affinity.required if affinity else ()
-        selectors = [parse(term.label_selector or LabelSelector()) for term in terms]
-        return any(selectors and all(s.matches(other.labels) for s in selectors) for other in among)
-    return False
+    if not affinity or not affinity.required:
+        return False
+    try:
+        selectors = [parse(term.label_selector or LabelSelector()) for term in affinity.required]
+        return any(all(s.matches(other.labels) for s in selectors) for other in candidates)
+    except SelectorError:
+        return False
 
 
 def with_base(cluster: Snapshot, base: Manifests, control_plane: ControlPlane) -> Snapshot:
-    """Return the assumed cluster once the base is installed in it."""
+    """Return the assumed cluster after a simulated apply of the base manifests."""
     plan = plan_apply(ManifestChange(base), cluster, control_plane.server)
     applied = ManifestApply.of(plan, control_plane).simulate()
-    # A source tells the claims of the manifests from the assumed ones.
-    claims = {
-        key: at for key, at in base.written.sources.items() if key[0] is PersistentVolumeClaim
+    # The claims of the base keep their positions in the files, which invented claims do not have.
+    claim_sources = {
+        key: source
+        for key, source in base.written.sources.items()
+        if key[0] is PersistentVolumeClaim
     }
     after = replace(
-        applied.after, unread=cluster.unread, sources={**applied.after.sources, **claims}
+        applied.after, unread=cluster.unread, sources={**applied.after.sources, **claim_sources}
     )
+
+    # A Job with a short ttlSecondsAfterFinished is gone before the next change is applied.
     finished_jobs = [target.item for target in plan.targets if is_soon_deleted(target.shown, base)]
     after = without_pods_of(finished_jobs, after)
     for job in finished_jobs:
         after = after.without_object(type(job), key_of(job))
-    if not any(b"# Source: " in text for text in base.texts.values()):  # as helm template writes
+
+    # `helm template` writes this comment. Helm annotates the objects that it installs.
+    is_from_helm = any(b"# Source: " in text for text in base.texts.values())
+    if not is_from_helm:
         return after
     stored = (after.get(type(target.item), key_of(target.item)) for target in plan.targets)
     return after.with_objects(with_annotation(item, RELEASE_NAME, "") for item in stored if item)
@@ -148,39 +196,43 @@ def with_base(cluster: Snapshot, base: Manifests, control_plane: ControlPlane) -
 def assumption(cluster: Snapshot) -> str:
     """Return the note that says what the cluster is assumed to be."""
     nodes = cluster.assumed_nodes
-    zones = min(cluster.assumed_nodes, len(_USUAL[ZONE]))
-    each = " for each node selector" if len(cluster.all(Node)) > nodes else ""
+    zones = min(cluster.assumed_nodes, len(_USUAL_LABELS[ZONE]))
+    per_pool = " for each node selector" if len(cluster.all(Node)) > nodes else ""
     return (
-        f"assumed {format_count(nodes, 'node')} (--nodes) in {format_count(zones, 'zone')}{each}, "
+        f"assumed {format_count(nodes, 'node')} (--nodes) "
+        f"in {format_count(zones, 'zone')}{per_pool}, "
         "with room and with all that the manifests ask for"
     )
 
 
 def lacks_assumed_node(finding: Finding, change: ManifestChange, cluster: Snapshot) -> bool:
-    """Return whether a workload that can never roll could do so with more assumed nodes."""
+    """Return whether a workload that can never be updated could be with more assumed nodes."""
     if not cluster.assumed_nodes or finding.topic is not RiskTopic.NEVER_ROLLS:
         return False
-    pods = (pod for name, pod in _pods_of(change, cluster) if name == finding.object)
-    return any(map(_is_one_per_node, pods))
+    pods = (pod for name, pod in _template_pods(change, cluster) if name == finding.object)
+    return any(map(_is_limited_by_node_count, pods))
 
 
-def _pods_of(change: ManifestChange, cluster: Snapshot) -> Iterator[tuple[ObjectName, Pod]]:
-    """Yield one pod of each template in the manifests and the base, with its workload."""
-    for manifests in (each for each in (change.manifests, change.base) if each is not None):
+def _template_pods(change: ManifestChange, cluster: Snapshot) -> Iterator[tuple[ObjectName, Pod]]:
+    """Yield (workload, pod) for each pod template in the manifests and in the base."""
+    for manifests in _versions_of(change):
         plan = plan_without_writes(manifests, cluster)
-        stages = (stage.change.target for each in plan.resources for stage in each.stages)
-        targets = (*plan.targets, *filter(None, stages))
-        for name, item in (
+        # Pods also come from the custom resources of operators, and from hooks such as Helm's.
+        stages = (stage for resource in plan.resources for stage in resource.stages)
+        operator_targets = filter(None, (stage.change.target for stage in stages))
+        targets = (*plan.targets, *operator_targets)
+        named_items = (
             *((target.shown, target.item) for target in targets),
             *((ObjectName.of(hook.item), hook.item) for hook in plan.manifests.hooks),
-        ):
+        )
+        for name, item in named_items:
             for template in templates_of(item):
                 metadata = replace(template.metadata, namespace=item.namespace)
                 yield name, Pod(metadata=metadata, spec=template.spec)
 
 
-def _named_by(pod: Pod) -> Iterator[Object]:
-    """Yield the namespace, classes and claims that a pod needs."""
+def _objects_needed_by(pod: Pod) -> Iterator[Object]:
+    """Yield invented objects for the namespace, the classes and the claims that the pod names."""
     spec = pod.spec
     yield Namespace(metadata=ObjectMeta(pod.namespace))
     if spec.priority_class_name and spec.priority_class_name not in SYSTEM_PRIORITIES:
@@ -188,103 +240,143 @@ def _named_by(pod: Pod) -> Iterator[Object]:
     if spec.runtime_class_name:
         yield RuntimeClass(metadata=ObjectMeta(spec.runtime_class_name))
     for name in named_claims(spec):
+        # The real access mode is unknown, so assume the one that lets any number of pods use it.
         shared = PersistentVolumeClaimSpec(access_modes=("ReadWriteMany",))
         yield PersistentVolumeClaim(metadata=ObjectMeta(name, pod.namespace), spec=shared)
 
 
-def _pools(pods: Iterable[Pod]) -> list[_Choices]:
-    """Return each set of labels that the pods select."""
-    pools: list[_Choices] = []
-    for choices in (selected for pod in pods for selected in _selected(pod.spec)):
-        if choices not in pools:
-            pools.append(choices)
+def _pools_selected_by(pods: Iterable[Pod]) -> list[_LabelChoices]:
+    """Return the distinct sets of node labels that the pods select."""
+    pools: list[_LabelChoices] = []
+    for pod in pods:
+        for pool in _selected_labels(pod.spec):
+            if pool not in pools:
+                pools.append(pool)
     return pools
 
 
-def _nodes(pods: Sequence[Pod], pools: Sequence[_Choices], count: int) -> list[Node]:
-    """Return `count` nodes for each pool, with the resources and topologies of the pods."""
-    resources = (container.resources for pod in pods for container in containers_of(pod.spec))
-    names = [name for stated in resources for name in (*stated.requests, *stated.limits)]
-    room: dict[str, Quantity] = {**dict.fromkeys(names, "1Pi"), **_ROOM}
-    domains = {key for pod in pods for key in _topology_keys(pod.spec)} - {*_USUAL}
+def _make_nodes(pods: Sequence[Pod], pools: Sequence[_LabelChoices], count: int) -> list[Node]:
+    """Return `count` nodes for each pool, with every resource and topology label that `pods` use.
+
+    A pool that selects nodes by name gets exactly the named nodes instead.
+    """
+    capacity: dict[str, Quantity] = {}
+    for pod in pods:
+        for container in containers_of(pod.spec):
+            for resource in (*container.resources.requests, *container.resources.limits):
+                capacity[resource] = "1Pi"
+    capacity.update(_NODE_CAPACITY)
+    # For a topology key such as a rack, every node is a domain of its own.
+    other_topology_keys = {key for pod in pods for key in _topology_keys(pod.spec)} - set(
+        _USUAL_LABELS
+    )
+
     nodes: dict[str, Node] = {}
-    for pool in pools or [_USUAL]:
-        for number in range(len(pool.get(HOSTNAME, ())) or count):
-            chosen = {key: values[number % len(values)] for key, values in pool.items()}
-            name = chosen.get(HOSTNAME, f"node-{len(nodes) + 1}")
-            labels = dict.fromkeys((HOSTNAME, *sorted(domains)), name) | chosen
-            labels |= nodes[name].labels if name in nodes else {}
+    for pool in pools or [_USUAL_LABELS]:
+        node_count = len(pool.get(HOSTNAME, ())) or count
+        for index in range(node_count):
+            # The nodes take turns with the values of a label, such as the zones.
+            pool_labels = {key: values[index % len(values)] for key, values in pool.items()}
+            name = pool_labels.get(HOSTNAME, f"node-{len(nodes) + 1}")
+            labels = dict.fromkeys((HOSTNAME, *sorted(other_topology_keys)), name) | pool_labels
+            if name in nodes:
+                labels |= nodes[name].labels  # several pools name this node
             nodes[name] = Node(
-                metadata=ObjectMeta(name, labels=labels), status=NodeStatus(room, room)
+                metadata=ObjectMeta(name, labels=labels), status=NodeStatus(capacity, capacity)
             )
     return list(nodes.values())
 
 
-def _selected(spec: PodSpec) -> Iterator[_Choices]:
-    """Yield the labels of the nodes that the pod asks for, once for each alternative."""
+def _selected_labels(spec: PodSpec) -> Iterator[_LabelChoices]:
+    """Yield the node labels that the pod asks for, once for each term of its node affinity."""
     affinity = (spec.affinity or Affinity()).node_affinity
     terms = affinity.required.node_selector_terms if affinity and affinity.required else ()
-    fixed = spec.node_selector | ({HOSTNAME: spec.node_name} if spec.node_name else {})
+    node_selector = spec.node_selector | ({HOSTNAME: spec.node_name} if spec.node_name else {})
     for term in terms or (NodeSelectorTerm(),):
-        wanted: list[_Rule] = [(key, IN, (value,)) for key, value in fixed.items()]
-        wanted += [
+        rules: list[_Rule] = [(key, IN, (value,)) for key, value in node_selector.items()]
+        rules += [
             (requirement.key, requirement.operator, requirement.values)
             for requirement in term.match_expressions
         ]
-        wanted += [
+        # matchFields can only test a node's name, which is also the value of its hostname label.
+        rules += [
             (HOSTNAME, requirement.operator, requirement.values)
             for requirement in term.match_fields
         ]
-        yield _choices(wanted, _USUAL)
+        yield _labels_that_meet(rules, _USUAL_LABELS)
 
 
-def _choices(wanted: Sequence[_Rule], usual: _Choices) -> _Choices:
-    """Return the values that meet all requirements. A key is left out if it may be, or must."""
-    choices = dict(usual)
-    with suppress(SelectorError):  # such a selector matches nothing, in any cluster
-        for key in dict.fromkeys(key for key, _, _ in wanted):
-            rules = [Requirement(*parts) for parts in wanted if parts[0] == key]
-            named = sorted({value for rule in rules for value in rule.values})
-            near = [
-                str(rule.bound + step)
-                for rule in rules
-                if rule.bound is not None
-                for step in (1, -1)
+def _labels_that_meet(rules: Sequence[_Rule], defaults: _LabelChoices) -> _LabelChoices:
+    """Return labels that meet all `rules`, starting from the labels in `defaults`.
+
+    A key is left out if no value meets its rules. A key that is not in `defaults` is also left out
+    if its rules are met without the label, as with NotIn.
+    """
+    choices = dict(defaults)
+    with suppress(SelectorError):  # an invalid selector matches nothing, in any cluster
+        for key in dict.fromkeys(key for key, _, _ in rules):
+            requirements = [
+                Requirement(key, operator, values)
+                for rule_key, operator, values in rules
+                if rule_key == key
             ]
-            default = choices.pop(key, ())
-            if default or not all(rule.matches({}) for rule in rules):
-                for values in (default, named, near, ["true"]):
-                    if fitting := tuple(
-                        v for v in values if all(r.matches({key: v}) for r in rules)
-                    ):
-                        choices[key] = fitting
-                        break
+            default_values = choices.pop(key, ())
+            if not default_values and all(requirement.matches({}) for requirement in requirements):
+                continue
+            if matching_values := _values_that_match(key, requirements, default_values):
+                choices[key] = matching_values
     return choices
 
 
+def _values_that_match(
+    key: str, requirements: Sequence[Requirement], default_values: Sequence[str]
+) -> tuple[str, ...]:
+    """Return values of the label `key` that meet all its requirements; empty if none is found."""
+    named_values = sorted({value for requirement in requirements for value in requirement.values})
+    # Gt and Lt are met by the number just above or below their bound.
+    near_bounds: list[str] = []
+    for requirement in requirements:
+        if requirement.bound is not None:
+            near_bounds += [str(requirement.bound + 1), str(requirement.bound - 1)]
+
+    def matches(value: str) -> bool:
+        return all(requirement.matches({key: value}) for requirement in requirements)
+
+    # The last candidate is for Exists, which any value meets.
+    for candidates in (default_values, named_values, near_bounds, ["true"]):
+        if matching_values := tuple(filter(matches, candidates)):
+            return matching_values
+    return ()
+
+
 def _topology_keys(spec: PodSpec) -> Iterator[str]:
+    """Yield the topology keys of the pod's required (anti-)affinity and spread constraints."""
     affinity = spec.affinity or Affinity()
-    for side in filter(None, (affinity.pod_affinity, affinity.pod_anti_affinity)):
-        yield from (term.topology_key for term in side.required)
+    for pod_affinity in filter(None, (affinity.pod_affinity, affinity.pod_anti_affinity)):
+        yield from (term.topology_key for term in pod_affinity.required)
     yield from (constraint.topology_key for constraint in spec.topology_spread_constraints)
 
 
-def _neighbours(pods: Sequence[Pod], nodes: Iterable[Node]) -> Iterator[Object]:
-    """Yield a pod on each node for every pod affinity that no pod of the manifests meets."""
-    for number, pod in enumerate(pods):
+def _invent_affinity_partners(pods: Sequence[Pod], nodes: Iterable[Node]) -> Iterator[Object]:
+    """Yield a running pod on each node for every pod affinity that none of `pods` meets.
+
+    Such an affinity is for a workload outside the manifests, which is assumed to exist. If the
+    affinity selects namespaces by label, a matching Namespace is yielded too.
+    """
+    for index, pod in enumerate(pods):
         affinity = (pod.spec.affinity or Affinity()).pod_affinity
         terms = affinity.required if affinity else ()
-        selectors = [term.label_selector or LabelSelector() for term in terms]
-        if not terms or _has_partner(pod, pods):
+        if not terms or _has_affinity_partner(pod, pods):
             continue
-        namespace = (*terms[0].namespaces, pod.namespace)[0]
-        if terms[0].namespace_selector is not None:
-            namespace = f"other-{number}"
-            labels = _labels_for([terms[0].namespace_selector])
-            namespace = labels.get("kubernetes.io/metadata.name", namespace)
+        selectors = [term.label_selector or LabelSelector() for term in terms]
+        first_term = terms[0]
+        namespace = first_term.namespaces[0] if first_term.namespaces else pod.namespace
+        if first_term.namespace_selector is not None:
+            labels = _labels_for([first_term.namespace_selector])
+            namespace = labels.get("kubernetes.io/metadata.name", f"other-{index}")
             yield Namespace(metadata=ObjectMeta(namespace, labels=labels))
         for node in nodes:
-            name = f"other-{number}-{node.name}"
+            name = f"other-{index}-{node.name}"
             metadata = ObjectMeta(name, namespace, labels=_labels_for(selectors))
             yield Pod(
                 metadata=metadata,
@@ -294,8 +386,10 @@ def _neighbours(pods: Sequence[Pod], nodes: Iterable[Node]) -> Iterator[Object]:
 
 
 def _labels_for(selectors: Sequence[LabelSelector]) -> StringMap:
-    wanted = [(k, IN, (v,)) for selector in selectors for k, v in selector.match_labels.items()]
-    more = [
-        (e.key, e.operator, e.values) for selector in selectors for e in selector.match_expressions
-    ]
-    return {key: values[0] for key, values in _choices([*wanted, *more], {}).items()}
+    """Return labels that all the selectors match, as far as that is possible."""
+    rules: list[_Rule] = []
+    for selector in selectors:
+        rules += [(key, IN, (value,)) for key, value in selector.match_labels.items()]
+    for selector in selectors:
+        rules += [(e.key, e.operator, e.values) for e in selector.match_expressions]
+    return {key: values[0] for key, values in _labels_that_meet(rules, {}).items()}

@@ -1,6 +1,8 @@
-"""Baseline files, which list the findings that the user has accepted.
+"""Reads and writes baseline files, which list the findings of `check` that the user has accepted.
 
-An accepted finding is reported again only if it gets worse.
+`kschedx check --write-baseline FILE` records the problems that the manifests have today, so that CI
+fails only for new ones. An accepted finding is reported again only if it gets worse: if its
+`amount`, such as the number of pods without a node, grows.
 """
 
 import re
@@ -40,59 +42,71 @@ def to_document(findings: Iterable[Finding]) -> dict[str, Any]:
 
 
 def read(value: Any, name: str) -> list[Finding]:
-    """Return the accepted findings of a baseline file. Raises KschedxError if it is invalid."""
+    """Return the accepted findings of a baseline file. Raises KschedxError if it is invalid.
+
+    `value` is the parsed content of the file, and `name` is its name for error messages.
+    """
     if not isinstance(value, dict) or value.get("kind") != KIND:
-        raise _wrong(name, f"not a {KIND}")
+        raise _invalid_baseline(name, f"not a {KIND}")
     accepted = value.get("accepted")
     if not isinstance(accepted, list):
-        raise _wrong(name, "it has no list of accepted findings")
-    found = [_finding(entry, name, index) for index, entry in enumerate(accepted)]
-    # Older baselines accept a Service without endpoints as a doubt.
-    return found + [replace(each, rule="no-endpoints") for each in found if each.about == "traffic"]
+        raise _invalid_baseline(name, "it has no list of accepted findings")
+    findings = [_parse_entry(entry, name, index) for index, entry in enumerate(accepted)]
+    # Older baselines list a Service without endpoints under another rule, as about "traffic".
+    about_traffic = [finding for finding in findings if finding.about == "traffic"]
+    return findings + [replace(finding, rule="no-endpoints") for finding in about_traffic]
 
 
 def with_current_names(
     accepted: Sequence[Finding], findings: Sequence[Finding], items: Iterable[Object]
 ) -> Iterator[Finding]:
-    """Yield the accepted findings, with the current number for each object with a generateName.
+    """Yield the `accepted` findings, with the current name of each object that has a generateName.
 
-    That number is invented, so it may have changed. One entry still accepts only one finding.
+    kschedx names such an object by its prefix and an invented number, which may have changed since
+    the baseline was written. `findings` are the current findings, and `items` the objects of the
+    manifests. One entry of the baseline still accepts only one finding.
     """
     prefixes = {ObjectName.of(item): item.metadata.generate_name for item in items}
-    keys = {entry.key for entry in accepted}
-    others = [
-        finding for finding in findings if prefixes.get(finding.object) and finding.key not in keys
+    accepted_keys = {entry.key for entry in accepted}
+    current_keys = {finding.key for finding in findings}
+    unmatched = [
+        finding
+        for finding in findings
+        if prefixes.get(finding.object) and finding.key not in accepted_keys
     ]
-    current = {finding.key for finding in findings}
     for entry in accepted:
-        for candidate in () if entry.key in current else others:
+        if entry.key in current_keys:
+            yield entry
+            continue
+        for candidate in unmatched:
             renamed = replace(entry, object=replace(entry.object, name=candidate.object.name))
             pattern = re.escape(prefixes[candidate.object]) + "[0-9]*"
             if renamed.key == candidate.key and re.fullmatch(pattern, entry.object.name):
-                others.remove(candidate)
+                unmatched.remove(candidate)
                 yield renamed
                 break
         else:
             yield entry
 
 
-def _finding(entry: Any, name: str, index: int) -> Finding:
+def _parse_entry(entry: Any, name: str, index: int) -> Finding:
+    """Parse `accepted[index]` of the file `name` into a finding without any text."""
     if not isinstance(entry, dict):
-        raise _wrong(name, f"accepted[{index}] is not an object")
+        raise _invalid_baseline(name, f"accepted[{index}] is not an object")
     texts = {key: entry.get(key, "") for key in ("rule", "kind", "namespace", "name", "about")}
     for field, text in texts.items():
         if not isinstance(text, str):
-            raise _wrong(name, f"accepted[{index}].{field} is not a string")
+            raise _invalid_baseline(name, f"accepted[{index}].{field} is not a string")
     amount = entry.get("amount", 1)
     if not isinstance(amount, int) or isinstance(amount, bool):
-        raise _wrong(name, f"accepted[{index}].amount is not an integer")
-    shown = ObjectName(texts["kind"], texts["namespace"], texts["name"])
-    return Finding(shown, "", rule=texts["rule"], about=texts["about"], amount=amount)
+        raise _invalid_baseline(name, f"accepted[{index}].amount is not an integer")
+    object_name = ObjectName(texts["kind"], texts["namespace"], texts["name"])
+    return Finding(object_name, "", rule=texts["rule"], about=texts["about"], amount=amount)
 
 
-def _wrong(name: str, what: str) -> KschedxError:
+def _invalid_baseline(name: str, problem: str) -> KschedxError:
     return KschedxError(
         "not-a-baseline",
-        f"{name}: {what}",
+        f"{name}: {problem}",
         hint="kschedx check ... --write-baseline FILE writes one",
     )

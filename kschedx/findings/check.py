@@ -1,6 +1,14 @@
-"""Turns the assessment of manifests into findings, and compares these with those of the base."""
+"""Makes the findings of `kschedx check`, and decides which of them the change has introduced.
 
-from collections.abc import Callable, Sequence
+`find` simulates the apply of manifests. That gives risks, which are harms that the change would do,
+and doubts, which are things that could not be checked. Each has an origin, the object that causes
+it, and becomes a `Finding` about that object. `compare_with_base` then sets aside the findings that
+the base has too. The base is the version of the manifests that was applied last (--base).
+
+An "assumed" cluster is the one that `check --no-cluster` invents.
+"""
+
+from collections.abc import Callable, Iterator, Sequence
 from itertools import chain, islice
 from typing import Any, Final
 
@@ -36,9 +44,9 @@ from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.simulate.control_plane import ControlPlane
 
 Find = Callable[..., tuple[list[Finding], SimulatedApply]]
-"""`find` with its control plane and its depth."""
+"""The function `find`, with its first two arguments already bound."""
 _ONLY_IF_SUSPECTED: Final = (RiskTopic.BLOCKS_DRAIN, RiskTopic.DEADLOCK, RiskTopic.NEVER_ROLLS)
-"""The topics for which an unchanged workload is tested only on request."""
+"""The problems for which an unchanged workload is only tested if it is listed as `suspected`."""
 
 
 def find(
@@ -47,134 +55,167 @@ def find(
     plan: ApplyPlan,
     *,
     with_fixes: bool,
-    **changes: Any,
+    **option_changes: Any,
 ) -> tuple[list[Finding], SimulatedApply]:
-    """Assess a delivery, and return its findings and its simulation. `changes` are to `depth`."""
+    """Simulate the apply that `plan` describes, and return its findings and the simulation.
+
+    `with_fixes` prepares the findings for a later search for fixes. `option_changes` override
+    fields of `options`.
+    """
     applied = ManifestApply.of(plan, plane).simulate()
     manifests = plan.manifests
-    analysis = NewPodAnalysis(applied, replace(options, undo=with_fixes, **changes))
+    analysis = NewPodAnalysis(applied, replace(options, undo=with_fixes, **option_changes))
     result = assess_manifests(analysis)
     places = places_of(plan.base or manifests) | places_of(manifests)
     findings = [
-        _unless_field_is_kept(replace(f, place=places.get(f.object)), manifests)
-        for f in _findings(result, applied, with_fixes=with_fixes)
+        replace(finding, place=places.get(finding.object))
+        for finding in _make_findings(result, applied, with_fixes=with_fixes)
     ]
-    findings = [_unless_job_is_gone(finding, plan) for finding in findings]
-    findings = _with_variables_doubted(findings, manifests, _is_about_value)
+    # Some errors may not happen in the real deployment. They are reported as not checked.
+    findings = [_doubt_if_field_may_be_kept(finding, manifests) for finding in findings]
+    findings = [_doubt_if_job_may_be_gone(finding, plan) for finding in findings]
+    findings = _with_variables_doubted(findings, manifests, _depends_on_field_value)
     findings = _with_variables_doubted(findings, plan.base, _is_refused_change)
     return [*findings, *unchecked_input(plan.unchecked, analysis.placed_by_kueue)], applied
 
 
-def _findings(result: ChangeResult, applied: SimulatedApply, *, with_fixes: bool) -> list[Finding]:
+def _make_findings(
+    result: ChangeResult, applied: SimulatedApply, *, with_fixes: bool
+) -> list[Finding]:
+    """Return one finding for each group of risks or doubts that have the same origin."""
     issues = with_origins(result, applied)
-    if not (with_fixes and any(each.objects for each in issues)):
+    if not (with_fixes and any(issue.objects for issue in issues)):
         return [finding_of(*group) for group in by_origin(issues)]
     from kschedx.advice.problems.manifests import with_corrected_origins  # rarely needed
 
-    blamed = with_corrected_origins(result, applied.plan, issues)
-    shared = OriginSearch(applied)
-    searches = {id(issue): FindingSearch(shared, corrected) for issue, corrected in blamed}
-    groups = by_origin(issue for issue, _ in blamed)
-    return [replace(finding_of(*group), search=searches[id(group[0])]) for group in groups]
+    # Look for mistakes in the manifests, such as a typo, whose correction removes an issue.
+    issues_with_corrections = with_corrected_origins(result, applied.plan, issues)
+    shared_search = OriginSearch(applied)
+    search_by_issue = {
+        id(issue): FindingSearch(shared_search, corrected)
+        for issue, corrected in issues_with_corrections
+    }
+    groups = by_origin(issue for issue, _ in issues_with_corrections)
+    return [replace(finding_of(*group), search=search_by_issue[id(group[0])]) for group in groups]
 
 
 def advised(finding: Finding, *, lacks_node: bool = False) -> Finding:
-    """Return the finding with its fixes, in place of the facts from which they are made.
+    """Search for the finding's fixes, and return it with them.
 
-    `lacks_node` says that an assumed cluster is known to be too small for its workload.
+    The result no longer holds the data from which the fixes were made. `lacks_node` says that an
+    assumed cluster is known to have too few nodes for the finding's workload.
     """
     search = finding.search.shared if finding.search else None
     corrected = finding.search.corrected if finding.search else None
-    is_assumed = lacks_node or bool(
+    is_cluster_assumed = lacks_node or bool(
         search and search.applied and search.applied.before.assumed_nodes
     )
-    # A quota or a level of Pod Security is not assumed, but comes from the manifests.
-    is_assumed &= finding.topic is not RiskTopic.POD_REFUSED
+    if finding.topic is RiskTopic.POD_REFUSED:
+        # A quota or a level of Pod Security is never assumed, but comes from the manifests.
+        is_cluster_assumed = False
     if finding.facts or corrected or lacks_node:
         from kschedx.advice.problems.origin import corrected_values, fixes_for_origin  # slow
 
-        fixes = fixes_for_origin(
-            finding, search, corrected, is_cluster_assumed=is_assumed, lacks_node=lacks_node
+        advice = fixes_for_origin(
+            finding, search, corrected, is_cluster_assumed=is_cluster_assumed, lacks_node=lacks_node
         )
-        found = ChangeFixes.of(fixes)
+        fixes = ChangeFixes.of(advice)
         values = () if corrected else corrected_values(finding, search)
         finding = replace(
-            finding, fixes=found.items, rejected_fixes=found.rejected, correction=values
+            finding, fixes=fixes.items, rejected_fixes=fixes.rejected, correction=values
         )
         if isinstance(finding.facts, AssessedRollout) and finding.facts.rollout.outcome.finding:
-            finding = _after_trials(finding, found)
+            finding = _refine_stuck_rollout(finding, fixes)
     return replace(finding, facts=None, search=None)
 
 
-def _after_trials(finding: Finding, found: ChangeFixes) -> Finding:
-    """Add a stuck rollout's next obstacle. Blame its strategy only if another one would work."""
-    if found.later_obstacle:
-        finding = finding.with_rows(found.later_obstacle)
-    edits = (edit for fix in found.items if fix.complete for edit in fix.edits)
+def _refine_stuck_rollout(finding: Finding, fixes: ChangeFixes) -> Finding:
+    """Refine the finding on a stuck rollout with what the search for its fixes has shown.
+
+    A row is added on the obstacle that would come next. The fields of the update strategy stay
+    among the suspects only if a fix with another strategy works, or if the next rollout is meant.
+    """
+    if fixes.later_obstacle:
+        finding = finding.with_rows(fixes.later_obstacle)
+    edits = (edit for fix in fixes.items if fix.complete for edit in fix.edits)
     if finding.about == NEXT_ROLLOUT or any(edit.changes_strategy for edit in edits):
         return finding
-    return replace(finding, suspects=tuple(s for s in finding.suspects if s not in STRATEGY))
+    suspects = tuple(suspect for suspect in finding.suspects if suspect not in STRATEGY)
+    return replace(finding, suspects=suspects)
 
 
 def _is_refused_change(finding: Finding) -> bool:
+    """Return whether the API server refuses the change of an immutable field."""
     return finding.topic is RiskTopic.IMMUTABLE_FIELD
 
 
-def _unless_field_is_kept(finding: Finding, manifests: Manifests) -> Finding:
+def _doubt_if_field_may_be_kept(finding: Finding, manifests: Manifests) -> Finding:
     """Turn a refused change into a doubt, if the deploy tool may leave that field as it is."""
     deployer = manifests.deployer(finding.object.parts)
     tool = deployer.tool
-    kept = deployer.kept_fields if _is_refused_change(finding) else ()
-    if not tool or not any(not path or f"{finding.about}.".startswith(f"{path}.") for path in kept):
+    if not tool or not _is_refused_change(finding):
+        return finding
+    # `about` is the path of the refused field. An empty kept path stands for any field.
+    refused_path = f"{finding.about}."
+    if not any(not path or refused_path.startswith(f"{path}.") for path in deployer.kept_fields):
         return finding
     unsure = f"whether {tool.name} applies that field: {tool.ignored_fields} may have it"
     return _as_possible_refusal(finding, unsure)
 
 
-def _unless_job_is_gone(finding: Finding, plan: ApplyPlan) -> Finding:
+def _doubt_if_job_may_be_gone(finding: Finding, plan: ApplyPlan) -> Finding:
     """Turn the refused change of a Job into a doubt, if the Job may have deleted itself."""
+    # A real cluster shows whether the Job still exists.
     if not (plan.before.assumed_nodes and _is_refused_change(finding)):
         return finding
     seconds = seconds_until_deleted(finding.object, plan.base)
     if seconds is None:
         return finding
-    kept = format_duration(seconds)
-    unsure = f"whether the Job of the base still exists: it is deleted {kept} after it finishes"
+    lifetime = format_duration(seconds)
+    unsure = f"whether the Job of the base still exists: it is deleted {lifetime} after it finishes"
     return _as_possible_refusal(finding, unsure)
 
 
 def _as_possible_refusal(finding: Finding, unsure: str) -> Finding:
-    doubt = Row(Label.UNSURE, unsure)
+    """Turn a refusal into a doubt. `unsure` is a clause on what is not known."""
+    row = Row(Label.UNSURE, unsure)
     headline = f"the API server may refuse {finding.object}"
-    return _as_doubt(finding, replace(finding, headline=headline, rows=(doubt,), facts=None))
+    return _as_doubt(finding, replace(finding, headline=headline, rows=(row,), facts=None))
 
 
 def _as_doubt(finding: Finding, origin: RiskOrigin) -> Finding:
+    """Return a "not-checked" finding with the text of `origin`, at the place of `finding`."""
     return replace(finding_of(Doubt.of(origin)), place=finding.place)
 
 
-def _is_about_value(finding: Finding) -> bool:
+def _depends_on_field_value(finding: Finding) -> bool:
+    """Return whether the finding is an error that another value in the manifest may avoid."""
     return finding.topic.stops_pods or _is_refused_change(finding)
 
 
 def _with_variables_doubted(
     findings: list[Finding], manifests: Manifests | None, applies: Callable[[Finding], bool]
 ) -> list[Finding]:
-    """Turn the errors whose field at fault holds a variable of Flux into doubts."""
+    """Turn findings into doubts if their field at fault holds a variable of Flux, as in ${SIZE}.
+
+    Flux replaces the variable before it applies the manifest. Only the findings for which `applies`
+    returns True are considered.
+    """
     if manifests is None or not any(map(applies, findings)):
         return findings
     as_read = manifests.as_read or manifests
     if not any(b"${" in text for text in (*as_read.texts.values(), *as_read.rendered.values())):
-        return findings  # finding the fields takes a YAML parser
-    # Only the fixes of a rollout show whether its strategy is at fault.
+        return findings  # a shortcut, since finding the fields takes a YAML parser
+    # Only the fixes of a rollout show whether its strategy is the field at fault.
     findings = [advised(f) if f.topic is RiskTopic.DEADLOCK else f for f in findings]
     return [
-        _unless_variable(finding, located.field) if applies(finding) else finding
-        for finding, located in zip(findings, with_fields(findings, manifests), strict=True)
+        _doubt_if_field_has_variable(finding, with_field.field) if applies(finding) else finding
+        for finding, with_field in zip(findings, with_fields(findings, manifests), strict=True)
     ]
 
 
-def _unless_variable(finding: Finding, field: ManifestField | None) -> Finding:
+def _doubt_if_field_has_variable(finding: Finding, field: ManifestField | None) -> Finding:
+    """Turn the finding into a doubt if the value of `field` has a variable of Flux."""
     # Names that derive from the object's own name match each other, whatever its value is.
     variable = field and VARIABLE.search(field.value.replace(finding.object.name, ""))
     if not variable:
@@ -195,42 +236,60 @@ def merge_both_cases(
     check finds is reported as "not-checked". It remains an error if the other check finds a
     different error for the same object.
     """
+    if_kept, if_removed = removals.conditions
     removing = [finding for finding in removing if not finding.about_input]
-    merged = {f.key: f for f in removing if f.rule == NOT_CHECKED}
-    merged |= {f.key: f for f in keeping if not is_error(f)}
-    ways = zip(removals.conditions, (keeping, removing), (removing, keeping), strict=True)
-    for condition, this, other in ways:
-        errors = [finding for finding in other if is_error(finding)]
-        keys = {finding.key for finding in errors}
-        failing = {finding.object for finding in errors if finding.about != NEXT_ROLLOUT}
-        for finding in filter(is_error, this):
-            headline = f"{condition}, {finding.headline}"
-            if finding.key in keys:
-                reported = finding
-            elif finding.object in failing and finding.about != NEXT_ROLLOUT:
-                reported = replace(finding, headline=headline, cause=())
-            else:
-                whole = advised(finding)
-                origin = RiskOrigin(
-                    finding.object,
-                    headline,
-                    finding.label,
-                    (*(row.as_detail() for row in whole.rows), *removals.rows),
-                    suspects=whole.suspects,
-                    about="removals",
-                )
-                fixes = whole.fixes if _is_refused_change(finding) else ()
-                reported = replace(_as_doubt(finding, origin), fixes=fixes)
-            merged.setdefault(reported.key, reported)
-    said = {finding.key for finding in keeping}
-    for finding in (each for each in removing if each.key not in said and not is_error(each)):
+    merged = {finding.key: finding for finding in removing if finding.rule == NOT_CHECKED}
+    merged |= {finding.key: finding for finding in keeping if not is_error(finding)}
+    for finding in _errors_of_one_case(keeping, removing, if_kept, removals):
+        merged.setdefault(finding.key, finding)
+    for finding in _errors_of_one_case(removing, keeping, if_removed, removals):
+        merged.setdefault(finding.key, finding)
+
+    # A change that is unsafe only with the removals gets a doubt on its safety.
+    keys_if_kept = {finding.key for finding in keeping}
+    for finding in removing:
+        if finding.key in keys_if_kept or is_error(finding):
+            continue
         if finding.assessment.verdict is Verdict.UNSAFE:
-            headline = f"{removals.conditions[1]}, {finding.headline}"
+            headline = f"{if_removed}, {finding.headline}"
             origin = RiskOrigin(finding.object, headline, finding.label, tuple(removals.rows))
             doubt = Doubt.of(replace(origin, about="unsafe removals"), is_about_outcome=False)
             reported = replace(finding_of(doubt), place=finding.place)
             merged.setdefault(reported.key, reported)
     return list(merged.values())
+
+
+def _errors_of_one_case(
+    findings: Sequence[Finding],
+    other_case: Sequence[Finding],
+    condition: str,
+    removals: UnknownRemovals,
+) -> Iterator[Finding]:
+    """Yield the errors among `findings`, as they are reported in view of the opposite case.
+
+    `condition` is the clause that names the case of `findings`, such as "if the cluster keeps ...".
+    """
+    other_errors = [finding for finding in other_case if is_error(finding)]
+    other_keys = {finding.key for finding in other_errors}
+    failing_objects = {finding.object for finding in other_errors if finding.about != NEXT_ROLLOUT}
+    for finding in filter(is_error, findings):
+        headline = f"{condition}, {finding.headline}"
+        if finding.key in other_keys:
+            yield finding  # both cases have this error
+        elif finding.object in failing_objects and finding.about != NEXT_ROLLOUT:
+            yield replace(finding, headline=headline, cause=())  # the object fails either way
+        else:
+            with_fixes = advised(finding)
+            origin = RiskOrigin(
+                finding.object,
+                headline,
+                finding.label,
+                (*(row.as_detail() for row in with_fixes.rows), *removals.rows),
+                suspects=with_fixes.suspects,
+                about="removals",
+            )
+            fixes = with_fixes.fixes if _is_refused_change(finding) else ()
+            yield replace(_as_doubt(finding, origin), fixes=fixes)
 
 
 def compare_with_base(
@@ -243,37 +302,53 @@ def compare_with_base(
     """
     if change.base is None:
         return list(findings), []
-    last = ManifestChange(change.base, server_side=change.server_side)
-    base = plan_apply(last, plan.before, plan.sync.release)
+    base_change = ManifestChange(change.base, server_side=change.server_side)
+    base_plan = plan_apply(base_change, plan.before, plan.sync.release)
     suspected = {finding.object for finding in findings if finding.topic in _ONLY_IF_SUSPECTED}
-    of_base, with_base = find(
-        base, with_fixes=False, suspected=suspected, tests_possible_rollouts=False
+    base_findings, applied_base = find(
+        base_plan, with_fixes=False, suspected=suspected, tests_possible_rollouts=False
     )
-    of_base = [finding for finding in of_base if not finding.about_input]
-    of_base = [f for f in of_base if not _loses_data_again(f, change.base, plan.manifests)]
-    old_errors = {(f.key, f.label, f.amount) for f in of_base if is_error(f)}
-    # A snapshot may be older than the base. Any other refusal recurs with each change.
-    workloads = {target.shown for target in base.targets}
-    refusals = {(f.object, f.label) for f in findings if f.object in workloads}
-    of_base = [f for f in of_base if not _is_refused_change(f) or (f.object, f.label) in refusals]
-    new = worse_than(findings, _hiding_findings(of_base, base, plan.manifests))
-    excused = [finding for finding in findings if finding not in new]
+    base_findings = [
+        finding
+        for finding in base_findings
+        if not finding.about_input and not _loses_data_again(finding, change.base, plan.manifests)
+    ]
+    base_errors = {(f.key, f.label, f.amount) for f in base_findings if is_error(f)}
+
+    # The base's change of a workload may be refused only because the snapshot is older than the
+    # base, so the same refusal counts as known. Any other refusal recurs with each change.
+    base_workloads = {target.shown for target in base_plan.targets}
+    workload_problems = {(f.object, f.label) for f in findings if f.object in base_workloads}
+    base_findings = [
+        finding
+        for finding in base_findings
+        if not _is_refused_change(finding) or (finding.object, finding.label) in workload_problems
+    ]
+
+    new = worse_than(findings, _hiding_findings(base_findings, base_plan, plan.manifests))
+    known = [finding for finding in findings if finding not in new]
     if change.is_since_commit:
+        # With --base-ref, no error of the base may fail the change, so each becomes a warning.
         note = "the base has this error too, and it stops every change"
-        old = [f for f in new if (f.key, f.label, f.amount) in old_errors]
+        inherited = [f for f in new if (f.key, f.label, f.amount) in base_errors]
         if plan.before.assumed_nodes:
-            old += (finding for finding in new if _is_foreseen(finding, of_base))
-        new = [replace(f.as_warning(note), is_new=False) if f in old else f for f in new]
-    new = [_with_age(finding, of_base) for finding in new]
-    return [*new, *_on_top_of_base(change, with_base, [*of_base, *new], find)], excused
+            inherited += (
+                finding for finding in new if _is_deadlock_of_base(finding, base_findings)
+            )
+        new = [replace(f.as_warning(note), is_new=False) if f in inherited else f for f in new]
+    new = [_mark_if_not_new(finding, base_findings) for finding in new]
+    further_errors = _errors_on_top_of_base(change, applied_base, [*base_findings, *new], find)
+    return [*new, *further_errors], known
 
 
-def _with_age(finding: Finding, of_base: Sequence[Finding]) -> Finding:
-    """Mark a finding whose cause the base has too."""
+def _mark_if_not_new(finding: Finding, base_findings: Sequence[Finding]) -> Finding:
+    """Return the finding with `is_new` cleared, if its cause existed before the change."""
     if finding.topic is RiskTopic.ALREADY_FAILING:
         return replace(finding, is_new=False)
-    alike = (old for old in of_base if (old.rule, old.message) == (finding.rule, finding.message))
-    if not any(old.amount >= finding.amount for old in alike):
+    with_same_text = (
+        old for old in base_findings if old.rule == finding.rule and old.message == finding.message
+    )
+    if not any(old.amount >= finding.amount for old in with_same_text):
         return finding
     if finding.topic is RiskTopic.MAY_STOP:
         finding = finding.with_rows(Row(Label.NOTE, "the base has this cause too"))
@@ -281,19 +356,29 @@ def _with_age(finding: Finding, of_base: Sequence[Finding]) -> Finding:
 
 
 def _loses_data_again(finding: Finding, base: Manifests, manifests: Manifests) -> bool:
-    """Return whether a claim that the base recreates has changed, and so is written once more."""
+    """Return whether the base's finding is on a recreated claim that has changed once more.
+
+    The claim then loses its data a second time, so the base's finding must not hide that.
+    """
     if finding.topic is not RiskTopic.RECREATED_CLAIM or finding.object is None:
         return False
-    old, new = (each.documents.get(finding.object.parts) for each in (base, manifests))
+    old = base.documents.get(finding.object.parts)
+    new = manifests.documents.get(finding.object.parts)
     return old is not None and new is not None and old.value != new.value
 
 
-def _is_foreseen(finding: Finding, of_base: Sequence[Finding]) -> bool:
+def _is_deadlock_of_base(finding: Finding, base_findings: Sequence[Finding]) -> bool:
     """Return whether a rollout deadlocks for a reason that stops any rollout of the base too."""
-    own = (old for old in of_base if old.object == finding.object and old.about == NEXT_ROLLOUT)
-    stuck = (old for old in own if old.assessment.risks)
-    is_same = any(not old.suspects or {*finding.suspects} <= {*old.suspects} for old in stuck)
-    return finding.topic is RiskTopic.DEADLOCK and is_same
+    if finding.topic is not RiskTopic.DEADLOCK:
+        return False
+    for old in base_findings:
+        is_about_next_rollout = old.object == finding.object and old.about == NEXT_ROLLOUT
+        if not is_about_next_rollout or not old.assessment.risks:
+            continue
+        # The reason counts as the same unless the new finding blames a further field.
+        if not old.suspects or set(finding.suspects) <= set(old.suspects):
+            return True
+    return False
 
 
 def _hiding_findings(
@@ -306,26 +391,29 @@ def _hiding_findings(
     field manager's fields, and replicas that an apply resets. The second are doubts about an object
     whose manifest has changed. The third are the workloads that are already failing.
     """
-    recurring = {ObjectName.of(hook.item) for hook in manifests.hooks}
-    recurring |= {target.shown for target in base.targets if target.overwrites}
-    last = base.manifests.written
-    changed = {
+    recurring_objects = {ObjectName.of(hook.item) for hook in manifests.hooks}
+    recurring_objects |= {target.shown for target in base.targets if target.overwrites}
+    base_objects = base.manifests.written
+    changed_objects = {
         ObjectName.of(item)
         for item in manifests.items
-        if item != last.get(type(item), key_of(item))
+        if item != base_objects.get(type(item), key_of(item))
     }
-    return [
-        finding
-        for finding in findings
-        if finding.topic not in (RiskTopic.ALREADY_FAILING, RiskTopic.RESET_REPLICAS)
-        and not (finding.object in recurring and is_error(finding))
-        and not (finding.object in changed and finding.assessment.doubts)
-    ]
+    hiding = []
+    for finding in findings:
+        if finding.topic in (RiskTopic.ALREADY_FAILING, RiskTopic.RESET_REPLICAS):
+            continue
+        if finding.object in recurring_objects and is_error(finding):
+            continue
+        if finding.object in changed_objects and finding.assessment.doubts:
+            continue
+        hiding.append(finding)
+    return hiding
 
 
-def _on_top_of_base(
+def _errors_on_top_of_base(
     change: ManifestChange,
-    with_base: SimulatedApply,
+    applied_base: SimulatedApply,
     findings: Sequence[Finding],
     find: Find,
 ) -> list[Finding]:
@@ -335,75 +423,90 @@ def _on_top_of_base(
     Return the errors that are not already in `findings`. Of a workload whose pods do not run, only
     refused changes count.
     """
-    stuck = {finding.object for finding in findings if finding.topic.stops_pods}
-    created = {
-        target.shown: target
-        for target in with_base.targets
-        if target.before is None and target.replaces is None
-        # The cluster lacks such a Job because it has run, and not because the snapshot is old.
-        if seconds_until_deleted(target.shown, change.base) is None
-    }
+    not_running = {finding.object for finding in findings if finding.topic.stops_pods}
+    created: dict[ObjectName, Target] = {}
+    for target in applied_base.targets:
+        is_missing = target.before is None and target.replaces is None
+        # A Job that deletes itself is missing because it has run, not because the snapshot is old.
+        if is_missing and seconds_until_deleted(target.shown, change.base) is None:
+            created[target.shown] = target
     if not created:
         return []
-    # The simulation leaves out a workload whose pods are refused.
-    left_out = (target for name, target in created.items() if name in with_base.scenario.refused)
-    cluster = with_base.after.with_objects(workloads_of(left_out))
-    plan = plan_apply(change, cluster, with_base.control_plane.server, assume_removal=True)
+
+    # The simulation leaves out a workload whose pods are refused, so add it here.
+    left_out = (target for name, target in created.items() if name in applied_base.scenario.refused)
+    cluster = applied_base.after.with_objects(workloads_of(left_out))
+    plan = plan_apply(change, cluster, applied_base.control_plane.server, assume_removal=True)
+    updates = (target for target in plan.targets if target.shown in created)
     if not any(
-        t.shown in created and (t.refused or (t.change == CHANGED and t.shown not in stuck))
-        for t in plan.targets
+        update.refused or (update.change == CHANGED and update.shown not in not_running)
+        for update in updates
     ):
         return []
-    keys = {finding.key for finding in findings}
+
+    known_keys = {finding.key for finding in findings}
     note = Row(Label.NOTE, "the cluster lacks it, so it is created from the base first")
-    return [
-        finding.with_rows(note)
-        for finding in find(plan)[0]
-        if finding.object in created and finding.key not in keys and is_error(finding)
-        if finding.object not in stuck or _is_refused_change(finding)
-    ]
+    findings_of_update, _ = find(plan)
+    errors = []
+    for finding in findings_of_update:
+        if finding.object not in created or finding.key in known_keys or not is_error(finding):
+            continue
+        if finding.object not in not_running or _is_refused_change(finding):
+            errors.append(finding.with_rows(note))
+    return errors
 
 
 def with_origins(result: ChangeResult, applied: SimulatedApply) -> list[Issue]:
-    """Return all issues with origins. One without a workload goes to the first written object."""
+    """Return the risks and doubts of the change, each with an origin to report it at.
+
+    A risk without an origin is attributed to its workload. Any other issue without one is
+    attributed to the first object that the apply changes, or else writes. It is dropped if the
+    apply writes nothing.
+    """
     writes = applied.plan.sync.writes
-    changed = (name for name, write in writes.items() if not write.is_unchanged)
-    first = next(chain((target.shown for target in applied.changed), changed, writes), None)
-    found = [each for each in result.issues if each.origin]
-    others = Assessment.of_issues([each for each in result.issues if not each.origin])
-    for risk in others.risks:
-        if name := risk.workload or first:
+    changed_workloads = (target.shown for target in applied.changed)
+    changed_objects = (name for name, write in writes.items() if not write.is_unchanged)
+    fallback = next(chain(changed_workloads, changed_objects, writes), None)
+
+    issues = [issue for issue in result.issues if issue.origin]
+    without_origin = Assessment.of_issues([issue for issue in result.issues if not issue.origin])
+    for risk in without_origin.risks:
+        if name := risk.workload or fallback:
             owners = [target.owner for target in applied.plan.without_new_pods]
-            found.append(located(risk, name, HarmByApply(applied, [risk], owners)))
-    found += (located(doubt, first) for doubt in others.doubts if first)
-    return [_in_terms_of_manifest(each, applied) for each in found]
+            issues.append(located(risk, name, HarmByApply(applied, [risk], owners)))
+    if fallback:
+        issues += (located(doubt, fallback) for doubt in without_origin.doubts)
+    return [_in_terms_of_manifest(issue, applied) for issue in issues]
 
 
 def _in_terms_of_manifest(issue: Issue, applied: SimulatedApply) -> Issue:
-    """Give the number of pods and the fields as the author of the manifests sees them."""
-    origin = origin_of(issue).with_rows()
+    """Relate the issue's origin to what the manifest says: its replicas, and its own fields."""
+    origin = origin_of(issue).with_rows()  # this sorts the rows, and limits their number
     if (target := applied.by_name.get(origin.object)) is None:
         return issue.with_origin(origin)
-    origin = _with_tested_number(origin, issue.topic, target)
+    origin = _with_note_on_replicas(origin, issue.topic, target)
     if isinstance(issue, Risk):
-        origin = _in_custom_resource(origin, applied)
+        origin = _point_at_custom_resource(origin, applied)
     return issue.with_origin(origin)
 
 
-def _with_tested_number(origin: RiskOrigin, topic: RiskTopic, target: Target) -> RiskOrigin:
-    """Say where the number of pods is from, if it is not the one in the manifest."""
-    is_in_dip = origin.about == NEXT_ROLLOUT and target.dip is not None
-    if not target.is_autoscaled or is_in_dip or not (topic.stops_pods or topic.is_conditional):
+def _with_note_on_replicas(origin: RiskOrigin, topic: RiskTopic, target: Target) -> RiskOrigin:
+    """Add a note if the workload was tested with an autoscaler's replicas, not the manifest's."""
+    depends_on_replicas = topic.stops_pods or topic.is_conditional
+    # `dip` is set if the apply lowers the replicas until the autoscaler raises them again.
+    is_next_rollout_with_dip = origin.about == NEXT_ROLLOUT and target.dip is not None
+    if not target.is_autoscaled or not depends_on_replicas or is_next_rollout_with_dip:
         return origin
     assert target.scaling is not None
     return origin.with_rows(Row(Label.NOTE, target.scaling.tested_with("it")))
 
 
-def _in_custom_resource(origin: RiskOrigin, applied: SimulatedApply) -> RiskOrigin:
+def _point_at_custom_resource(origin: RiskOrigin, applied: SimulatedApply) -> RiskOrigin:
     """Make a risk of an operator's pods point at the fields of its custom resource."""
     for change in applied.plan.resources:
         if change.shown == origin.object and change.target is not None:
             pods = applied.for_new_pods.pods(change.target)
+            # A resource can have several sets of pods. The first failing pod shows which to blame.
             waiting = [live.pod.name for live in pods if not live.node][:1]
             refused = islice(applied.refused_pods(change.target, origin.refusal), 1)
             return replace(origin, suspects=change.translate(origin.suspects, waiting or refused))

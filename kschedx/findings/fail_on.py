@@ -1,4 +1,10 @@
-"""The values of --fail-on, and the one table of exit codes for checks and simulations."""
+"""Decides the exit code of a check or a simulation, from the options --fail-on and --accept.
+
+By default, only an error gives exit code 1, such as a rollout that gets stuck. A pipeline can ask
+for more: `--fail-on unsafe`, for example, also fails a change that completes but causes an outage.
+An `Assessment` holds a change's risks, which are harms that it would do, and its doubts, which are
+things that could not be checked.
+"""
 
 import shlex
 from collections.abc import Iterable, Iterator
@@ -27,6 +33,7 @@ HARM: Final = "harm"
 RISK: Final = "risk"
 UNSAFE: Final = "unsafe"
 VALUES: Final = (*FailOn, HARM, UNSAFE, RISK)
+"""All values of --fail-on."""
 _STRICTEST_FIRST: Final = (FailOn.NOT_CHECKED, FailOn.WARNING)
 
 
@@ -34,7 +41,8 @@ class FinishedChange(Protocol):
     """The outcome of a rollout, a drain or any other change."""
 
     @property
-    def finding(self) -> bool: ...
+    def finding(self) -> bool:
+        """Whether the outcome is a problem, such as a change that gets stuck."""
 
 
 class Strictness(Record):
@@ -42,65 +50,84 @@ class Strictness(Record):
 
     level: FailOn = FailOn.ERROR
     harm: bool = False
-    """Whether lasting harm to other workloads does, whatever its severity."""
+    """Whether lasting harm to other workloads fails the command, whatever its severity."""
     risk: bool = False
-    """Whether any verdict but OK does."""
+    """Whether any verdict but OK fails the command."""
     unsafe: bool = False
-    """Whether the verdicts Refused, Stuck and Unsafe do."""
+    """Whether the verdicts Refused, Stuck and Unsafe fail the command."""
     accepted: tuple[Acceptance, ...] = ()
+    """The values of --accept."""
 
     @classmethod
     def of(cls, values: Iterable[str]) -> Self:
-        """Combine repeated values. They add up, but `never` cancels those before it."""
+        """Combine the values of --fail-on. They add up, but `never` cancels those before it."""
         given: set[str] = set()
         for value in values:
             given = {value} if value == FailOn.NEVER else given | {value}
         if given == {FailOn.NEVER}:
             return cls(FailOn.NEVER)
-        level = next((each for each in _STRICTEST_FIRST if each in given), FailOn.ERROR)
+        level = next((level for level in _STRICTEST_FIRST if level in given), FailOn.ERROR)
         return cls(level, HARM in given, RISK in given, UNSAFE in given)
 
     def accepting(self, more: Iterable[Acceptance]) -> Self:
+        """Return a copy with further values of --accept."""
         return replace(self, accepted=(*self.accepted, *more))
 
     def fails(
         self, *, is_error: bool, is_warning: bool = False, harms: bool, assessment: Assessment
     ) -> bool:
-        """Return whether a simulated change, or one finding of `check`, is a failure."""
-        left = not_accepted(assessment, self.accepted)
-        is_unsafe = left.verdict.rank <= Verdict.UNSAFE.rank
-        # An error or a harm goes with the worst risk, unless another one is unsafe too.
-        if left.issues[:1] != assessment.issues[:1] and not is_unsafe:
+        """Return whether a simulated change, or one finding of `check`, fails the command.
+
+        `harms` says whether other workloads lose Ready pods for good.
+        """
+        unaccepted = not_accepted(assessment, self.accepted)
+        is_unsafe = unaccepted.verdict.rank <= Verdict.UNSAFE.rank
+        # The three flags describe the worst issue. If that is accepted, they no longer count,
+        # unless one of the remaining risks is unsafe too.
+        is_worst_accepted = unaccepted.issues[:1] != assessment.issues[:1]
+        if is_worst_accepted and not is_unsafe:
             is_error = is_warning = harms = False
-        # A Service without endpoints was a doubt once, and gates rely on that.
-        has_doubt = bool(left.doubts) or RiskCode.NO_ENDPOINTS in (e.code for e in left.risks)
-        by_level = {
+        # Existing pipelines rely on `--fail-on not-checked` to catch a Service without endpoints.
+        loses_endpoints = any(risk.code is RiskCode.NO_ENDPOINTS for risk in unaccepted.risks)
+        has_doubt = bool(unaccepted.doubts) or loses_endpoints
+        fails_at_level = {
             FailOn.NEVER: False,
             FailOn.ERROR: is_error,
             FailOn.WARNING: is_error or is_warning,
             FailOn.NOT_CHECKED: is_error or is_warning or has_doubt,
         }
-        by_verdict = (self.unsafe and is_unsafe) or (self.risk and bool(left.issues))
-        return by_level[self.level] or (self.harm and harms) or by_verdict
+        fails_by_verdict = (self.unsafe and is_unsafe) or (self.risk and bool(unaccepted.issues))
+        return fails_at_level[self.level] or (self.harm and harms) or fails_by_verdict
 
     def remarks(
         self, assessment: Assessment, failing: Assessment | None, first_fixes: Iterable[Fix]
     ) -> Iterator[str]:
-        """Yield lines on what was accepted, and on the options with which `failing` would pass.
+        """Yield lines on what --accept has accepted, and on the values that would let it pass.
 
-        A mistake that one of `first_fixes` corrects is not intended, so it gets no such options.
+        `assessment` has all issues, and `failing` those that fail the command; None if it passes.
+        `first_fixes` are the best fixes. If one of them corrects a mistake, such as a typo, the
+        problem cannot be intended, and no value of --accept is suggested.
         """
-        issues = assessment.issues
-        if codes := dict.fromkeys(c.code for c in issues if is_accepted(c, self.accepted)):
+        accepted_issues = (
+            issue for issue in assessment.issues if is_accepted(issue, self.accepted)
+        )
+        if codes := dict.fromkeys(issue.code for issue in accepted_issues):
             yield f"note: accepted by --accept: {join_all(list(codes))}"
-        left = not_accepted(failing or Assessment(), self.accepted)
-        is_input = any(each.topic is RiskTopic.NOT_RENDERED for each in left.doubts)
+
+        unaccepted = not_accepted(failing or Assessment(), self.accepted)
+        is_mild = unaccepted.verdict in (Verdict.CAUTION, Verdict.NOT_CHECKED)
+        # Input that was not rendered cannot be accepted.
+        is_unrendered = any(doubt.topic is RiskTopic.NOT_RENDERED for doubt in unaccepted.doubts)
         is_mistake = any(edit.corrects for fix in first_fixes for edit in fix.edits)
-        if left.verdict in (Verdict.CAUTION, Verdict.NOT_CHECKED) and not (is_input or is_mistake):
-            only_doubts = self.level is FailOn.NOT_CHECKED and not self.risk and left.doubts
-            values = values_for(only_doubts or left.issues)
-            options = shlex.join(word for value in values for word in ("--accept", value))
-            yield printable(f"hint: if that is intended, add {options}")
+        if not is_mild or is_unrendered or is_mistake:
+            return
+        if self.level is FailOn.NOT_CHECKED and not self.risk and unaccepted.doubts:
+            # The command fails for the doubts, and not for mild risks.
+            values = values_for(unaccepted.doubts)
+        else:
+            values = values_for(unaccepted.issues)
+        options = shlex.join(word for value in values for word in ("--accept", value))
+        yield printable(f"hint: if that is intended, add {options}")
 
     def exit_code(self, outcome: FinishedChange, assessment: Assessment, *, harms: bool) -> int:
         """Return the exit code of a simulation. A refused command counts as unusable input."""

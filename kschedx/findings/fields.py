@@ -1,9 +1,15 @@
-"""Finds the line of each object, and of the field that is at fault for a finding."""
+"""Finds the line in the manifests that a finding of `kschedx check` should point at.
+
+A finding lists the fields that may be at fault (`suspects`), such as the pod's nodeSelector. This
+module looks them up in the text of the files, so that the report can quote the line. It also gives
+the position at which each object begins.
+"""
 
 from collections.abc import Iterable, Iterator
 from functools import cache
 
 from kschedx.base.record import replace
+from kschedx.changes.verdicts.origin import SuspectField
 from kschedx.findings.findings import Finding
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.files.field_path import ManifestField
@@ -13,51 +19,60 @@ from kschedx.model.snapshot.snapshot import Source
 
 
 def places_of(manifests: Manifests) -> dict[ObjectName, Source | None]:
-    """Return the position of each object. A built-in one is also there without its namespace."""
-    others = {
-        ObjectName(kind, its_namespace, name): manifest.source
-        for (kind, namespace, name), manifest in manifests.documents.items()
-        for its_namespace in (namespace, "")
-    }
-    return others | {ObjectName.of(item): manifests.source(item) for item in manifests.items}
+    """Return the position in the files of each object of the manifests.
+
+    An object is also listed under an empty namespace, as the name of a cluster-scoped one has none.
+    """
+    places: dict[ObjectName, Source | None] = {}
+    for (kind, namespace, name), document in manifests.documents.items():
+        places[ObjectName(kind, namespace, name)] = document.source
+        places[ObjectName(kind, "", name)] = document.source
+    for item in manifests.items:
+        places[ObjectName.of(item)] = manifests.source(item)
+    return places
 
 
 def with_fields(findings: Iterable[Finding], manifests: Manifests) -> Iterator[Finding]:
-    """Yield each finding with `field` set to the manifest field that is at fault.
+    """Yield each finding with `field` set to the manifest field that is at fault, or to None.
 
     That is the first of the finding's candidate fields (`suspects`) that the manifests contain.
     """
-    from kschedx.model.snapshot.files.field_positions import (
-        ManifestText,  # JSON input needs no PyYAML
-    )
+    # This imports PyYAML, which JSON input does not otherwise need.
+    from kschedx.model.snapshot.files.field_positions import ManifestText
 
+    # With --stdin-filename, only `as_read` has the real line numbers.
     as_read = manifests.as_read or manifests
     sources = places_of(as_read)
 
     @cache
     def texts_of(file: str) -> list[ManifestText]:
+        """Return what kschedx has rendered from the file, and the file's own text."""
         contents = (texts[file] for texts in (as_read.rendered, as_read.texts) if file in texts)
         return [ManifestText(file, content) for content in contents]
 
-    def fields(finding: Finding) -> Iterator[ManifestField]:
-        for suspect in finding.suspects:
-            name = suspect.object or finding.object
-            if (source := sources.get(name)) is None:
-                continue
-            place = name.kind.partition(".")[0], name.namespace, name.name, source.line
-            paths = suspect.paths_in(name.kind)
-            found = [
-                f
-                for p in paths
-                for text in texts_of(source.file)
-                if (f := text.find(*place, p, hides_value=suspect.hides_value))
-            ]
-            if len(found) != 1:  # of two templates, either may be meant
-                continue
-            field = replace(found[0], object=place[:3])
-            if manifests.stdin_as and source.file == STDIN_NAME:
-                field = replace(field, place=Source(manifests.stdin_as, 1, 1), line=0)
-            yield field
+    def find_field(suspect: SuspectField, name: ObjectName) -> ManifestField | None:
+        """Return the suspect field of the object `name`; None unless it occurs exactly once."""
+        source = sources.get(name)
+        if source is None:
+            return None
+        kind = name.kind.partition(".")[0]  # without the API group
+        identity = (kind, name.namespace, name.name)
+        matches = []
+        for path in suspect.paths_in(name.kind):
+            for text in texts_of(source.file):
+                match = text.find(*identity, source.line, path, hides_value=suspect.hides_value)
+                if match:
+                    matches.append(match)
+        if len(matches) != 1:  # if two pod templates have the field, either may be meant
+            return None
+        field = replace(matches[0], object=identity)
+        if manifests.stdin_as and source.file == STDIN_NAME:
+            # The lines of standard input are not those of the file that it is reported as.
+            field = replace(field, place=Source(manifests.stdin_as, 1, 1), line=0)
+        return field
 
     for finding in findings:
-        yield replace(finding, field=next(fields(finding), None))
+        fields = (
+            find_field(suspect, suspect.object or finding.object) for suspect in finding.suspects
+        )
+        yield replace(finding, field=next(filter(None, fields), None))

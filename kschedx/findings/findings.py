@@ -1,4 +1,10 @@
-"""The findings of `check`, and their severities."""
+"""The type `Finding`: one problem that `kschedx check` reports for one object of the manifests.
+
+An example is "Deployment shop/web would have pods without a node", under the rule `unschedulable`,
+at web.yaml:12. A finding inherits its text from `RiskOrigin`: a `headline`, a `label` with the
+cause, and `rows`, which are labelled lines with further facts. Fields of type `Hidden` are left out
+of JSON reports, and a `@published` method appears there as a field.
+"""
 
 from __future__ import annotations
 
@@ -48,7 +54,10 @@ class CheckOutcome(StrEnum):
 
 
 class InWords:
-    """Mixin for a finding and a group of findings: what is published of its rows and fixes."""
+    """A mixin that derives the published text fields of a finding, or of a group of findings.
+
+    The class that uses it must have `headline`, `label`, `rows`, `outlook`, `effects` and `fixes`.
+    """
 
     __slots__ = ()
 
@@ -60,8 +69,11 @@ class InWords:
     @published
     def notes(self: Any) -> tuple[str, ...]:
         """The rows as plain lines without those of --details, and then the outlook."""
-        harmed = (e for e in self.effects if e.is_serious and (e.is_bystander or e.is_subject))
-        rows = *self.rows, *(Row(Label.HARM, effect_sentence(each)) for each in harmed)
+        rows = list(self.rows)
+        for effect in self.effects:
+            # The subject is the changed workload, and a bystander is any other that loses pods.
+            if effect.is_serious and (effect.is_bystander or effect.is_subject):
+                rows.append(Row(Label.HARM, effect_sentence(effect)))
         lines = (end_sentence(row.statement.text) for row in rows if not row.is_detail)
         return tuple(filter(None, (*lines, self.outlook)))
 
@@ -81,18 +93,23 @@ class InWords:
         from kschedx.advice.harm import is_deep_cut
 
         fixes: list[Fix] = [fix for fix in self.fixes if not fix.is_detail]
-        # Scripts act on it. So it cuts no request by more than half if more nodes would do.
+        # Scripts apply this fix unseen. So if more nodes would do, avoid a fix that cuts a request
+        # by more than half.
         if any(fix.remedy_kind in (RemedyKind.GROW_POOL, RemedyKind.ADD_MACHINES) for fix in fixes):
             fixes = [fix for fix in fixes if not any(map(is_deep_cut, fix.edits))] or fixes
-        return next((fix for fix in fixes if not fix.ask), next(iter(fixes), None))
+        for fix in fixes:
+            if not fix.ask:  # `ask` names somebody else who has to make the fix
+                return fix
+        return fixes[0] if fixes else None
 
 
 class FindingSearch(Record, eq=False):
-    """What the search for the fixes of one finding starts from."""
+    """The data from which the fixes of one finding can be searched for later."""
 
     shared: OriginSearch
+    """The simulations that the searches for all findings of one apply share."""
     corrected: Corrected | None
-    """The corrections that were tried to find its field, if it comes from a mistake."""
+    """The corrections that were tried, if a mistake in the manifests is the cause; else None."""
 
 
 class Finding(RiskOrigin, InWords, kw_only=True):
@@ -103,9 +120,12 @@ class Finding(RiskOrigin, InWords, kw_only=True):
     rejected_fixes: tuple[RejectedFix, ...] = ()
     """One example of each kind of edits that a rule has left out."""
     correction: Hidden[tuple[tuple[str, str | int | None], ...]] = ()
-    """The values that a manual fix 1 gives the field, or the keys beside it. None removes one."""
+    """The (key, value) pairs that the first fix writes into the manifest, if it is that simple.
+
+    Each key is the field at fault, or a field beside it. A value of None removes the field.
+    """
     search: Hidden[FindingSearch | None] = None
-    """None if it has its fixes already, or is to get only those that need no simulation."""
+    """None if the finding has its fixes already, or gets only those that need no simulation."""
     place: Source | None = None
     """The position in the manifests at which the object begins."""
     command: str = ""
@@ -114,7 +134,7 @@ class Finding(RiskOrigin, InWords, kw_only=True):
     It is set only for input that must be rendered first, such as a Helm chart.
     """
     about_input: Hidden[bool] = False
-    """Whether it is about input that cannot be checked, which --base never hides."""
+    """Whether the finding is about input that cannot be checked, which --base never hides."""
     rule: str
     """The code of the rule, such as "unschedulable". Codes never change."""
     severity: Severity = Severity.ERROR
@@ -124,11 +144,11 @@ class Finding(RiskOrigin, InWords, kw_only=True):
     """The folders of the clusters that have the finding, if the input is for several."""
     topic: Hidden[RiskTopic] = RiskTopic.OTHER
     assessment: Hidden[Assessment] = Assessment()
-    """Its doubt, or its risks. One object can put several workloads at risk."""
+    """The doubt or the risks behind the finding. One object can put several workloads at risk."""
     at_most: Hidden[Severity | None] = None
-    """Its severity, if that is lower than its rule's and the settings give none."""
+    """A lower severity to use instead of the rule's, unless the settings give one; else None."""
     is_new: Hidden[bool] = True
-    """False if the base has its cause too, and it is reported since it affects this change."""
+    """False if the cause existed before the change, and is reported because it affects it."""
 
     @published
     def harmed(self) -> tuple[LastingLoss, ...]:
@@ -137,15 +157,16 @@ class Finding(RiskOrigin, InWords, kw_only=True):
 
     @property
     def leaves_unchecked(self) -> bool:
-        """Whether it is not known that its object gets its pods."""
+        """Whether the finding says that it is unknown if its object gets its pods."""
         return any(doubt.is_about_outcome for doubt in self.assessment.doubts)
 
     def as_warning(self, note: str) -> Finding:
-        """Return an error that is a warning unless the settings say otherwise, with the reason."""
+        """Lower an error to a warning, unless the settings say otherwise. `note` says why."""
         return replace(self, rows=(*self.rows, Row(Label.NOTE, note)), at_most=Severity.WARNING)
 
     @property
     def points_at(self) -> Source | None:
+        """The position of the field at fault, or else that of the object; None if unknown."""
         return self.place if self.field is None else self.field.place
 
     @property
@@ -160,6 +181,7 @@ class Finding(RiskOrigin, InWords, kw_only=True):
 
     @property
     def order(self) -> tuple[str | int, ...]:
+        """The sort key: the most severe first, and then by position in the files."""
         place = self.place or Source("")
         severity = list(Severity).index(self.severity)
         return severity, place.file, place.line, place.column, str(self.object), *self.key
@@ -173,9 +195,10 @@ class Finding(RiskOrigin, InWords, kw_only=True):
 
 def _fix_lines(fix: Fix) -> Iterator[str]:
     yield f"Fix: {fix.action}"
-    for row in (row for row in fix.rows if not row.is_detail):
-        yield f"{row.label}: {row.text}".rstrip()
-        yield from row.lines
+    for row in fix.rows:
+        if not row.is_detail:
+            yield f"{row.label}: {row.text}".rstrip()
+            yield from row.lines
 
 
 class Checked(Record):

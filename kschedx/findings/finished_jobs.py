@@ -1,6 +1,8 @@
-"""The Jobs of the base that delete themselves, because they have `ttlSecondsAfterFinished`.
+"""Recognizes the Jobs that delete themselves, because they have `ttlSecondsAfterFinished`.
 
-The template of a Job cannot be changed. But once the Job is gone, an apply simply creates it anew.
+The template of a Job cannot be changed, so `kschedx check` reports a changed Job as an error. But
+once the old Job is gone, an apply simply creates the new one. Without a cluster to look at, only
+the base can show that: the version of the manifests that was applied last (--base).
 """
 
 from typing import Final
@@ -15,7 +17,10 @@ MAX_SECONDS_UNTIL_GONE: Final = 600
 
 
 def seconds_until_deleted(name: ObjectName, base: Manifests | None) -> int | None:
-    """Return how long a Job of the base is kept after it has finished; None if it stays."""
+    """Return how long a Job of the base is kept after it has finished.
+
+    Return None if the Job is never deleted, or if `name` is not a Job of the base.
+    """
     manifest = base.documents.get(name.parts) if base else None
     if manifest is None or name.kind != Job.kind_name:
         return None

@@ -1,6 +1,9 @@
-"""The one table that gives each risk and doubt its rule and its severity.
+"""The rules of `kschedx check`, such as `unschedulable`, with their default severities.
 
-SARIF, the settings and docs/ci.md take their lists from it.
+The simulation of a change gives risks, which are harms that it would do, and doubts, which are
+things that could not be checked. An "issue" is either. Each has a `RiskTopic`, and `RULES` gives
+the rule under which that topic is reported as a `Finding`. The SARIF output, the settings and
+docs/ci.md take their lists of rules from that table.
 """
 
 from collections.abc import Iterable
@@ -19,15 +22,15 @@ class CheckRule(Record):
     """The name under which `check` reports the risks with one topic."""
 
     code: str
-    """Its public name, in kebab-case. It never changes."""
+    """The rule's public name, in kebab-case. It never changes."""
     topic: RiskTopic | None
-    """None for the rule of doubts."""
+    """The problem that the rule reports; None for "not-checked", the rule for doubts."""
     severity: Severity
-    """The severity of its findings, unless the settings give another one."""
+    """The severity of the rule's findings, unless the settings give another one."""
     summary: str
     """A short title, for SARIF."""
     description: str
-    """The text of its row in docs/ci.md."""
+    """The text that describes the rule in the table of docs/ci.md."""
     of_several: str = "have the same problem"
     """The end of a headline about several objects, as in "3 objects are not checked"."""
 
@@ -243,14 +246,19 @@ RULES: Final = (
 )
 """All rules, in the order in which SARIF and the docs list them."""
 RULE: Final = {rule.code: rule for rule in RULES}
+"""The rules by their codes."""
 RULE_OF_TOPIC: Final = {rule.topic: rule for rule in RULES} | {
     RiskTopic.UNFILLED_VALUE: RULE["never-starts"],
     RiskTopic.DROPPED_FIELD: RULE["invalid-manifest"],
 }
+"""The rule for each topic. Two topics have no rule of their own, and share that of another."""
 
 
 def by_origin(issues: Iterable[Issue]) -> list[list[Issue]]:
-    """Return one group for each doubt, and one for all risks that have the same origin."""
+    """Group the issues that have the same topic and origin. Each group becomes one finding.
+
+    An issue's origin is the object of the manifests that causes it. Every issue must have one.
+    """
     groups: dict[object, list[Issue]] = {}
     for issue in issues:
         origin = issue.origin
@@ -261,25 +269,36 @@ def by_origin(issues: Iterable[Issue]) -> list[list[Issue]]:
 
 
 def finding_of(issue: Issue, *others: Issue) -> Finding:
-    """Return the finding for a risk or a doubt, and for others with its origin."""
+    """Return the finding for a risk or a doubt. `others` are further issues with its origin."""
     origin = issue.origin
     topic = issue.topic
     assert origin is not None
-    rule = RULE_OF_TOPIC[None if isinstance(issue, Doubt) and topic is RiskTopic.OTHER else topic]
-    at_most = Severity.WARNING if topic is RiskTopic.UNFILLED_VALUE else None
-    # A report must not keep the simulations in memory.
-    issues = [replace(e, origin=replace(origin_of(e), facts=None)) for e in (issue, *others)]
+    is_plain_doubt = isinstance(issue, Doubt) and topic is RiskTopic.OTHER
+    rule = RULE[NOT_CHECKED] if is_plain_doubt else RULE_OF_TOPIC[topic]
+
+    at_most = None
+    if origin.is_minor:
+        at_most = Severity.NOTE
+    elif topic is RiskTopic.UNFILLED_VALUE:
+        at_most = Severity.WARNING  # a pipeline may still fill in the value
+
+    # An origin's `facts` can hold whole simulations, which a report must not keep in memory.
+    issues = [
+        replace(member, origin=replace(origin_of(member), facts=None))
+        for member in (issue, *others)
+    ]
+    # `Finding` is a subclass of `RiskOrigin`, and starts with a copy of all its fields.
     return Finding(
         **{name: getattr(origin, name) for name in RiskOrigin.__struct_fields__},
         rule=rule.code,
         topic=topic,
         assessment=Assessment.of_issues(issues),
-        at_most=Severity.NOTE if origin.is_minor else at_most,
+        at_most=at_most,
     )
 
 
 def is_error(finding: Finding) -> bool:
-    """Return whether the finding's rule is an error by default."""
+    """Return whether the finding is an error by its rule, whatever the user's settings say."""
     is_filled_in_later = finding.topic is RiskTopic.UNFILLED_VALUE
     return RULE[finding.rule].severity is Severity.ERROR and not is_filled_in_later
 
@@ -289,7 +308,7 @@ def outcome_of(finding: Finding) -> CheckOutcome:
     if finding.leaves_unchecked:
         return CheckOutcome.NOT_CHECKED
     if finding.about == NEXT_ROLLOUT or finding.topic is RiskTopic.DROPPED_FIELD:
-        return CheckOutcome.PASSES
+        return CheckOutcome.PASSES  # this apply succeeds, although the finding may be an error
     if finding.topic.is_conditional or finding.topic is RiskTopic.UNFILLED_VALUE:
         return CheckOutcome.AT_RISK
     return CheckOutcome.FAILS if is_error(finding) else CheckOutcome.PASSES

@@ -1,4 +1,8 @@
-"""The settings of `check`, read from `.kschedx.yaml` and from options."""
+"""The settings of `kschedx check`, read from `.kschedx.yaml` and overridden by options.
+
+They say which rules are reported, with which severity, and what makes the command fail. In the file
+they are below the key `check`, as in `check: {disable: [preempts], failOn: warning}`.
+"""
 
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
@@ -22,12 +26,16 @@ class CheckSettings(Record):
     """The settings of `kschedx check`."""
 
     severities: Mapping[str, Severity] = field(default_factory=dict)
+    """The severities that replace the default ones, by the code of the rule."""
     disabled: frozenset[str] = frozenset()
+    """The codes of the rules whose findings are not reported."""
     fail_on: Strictness = Strictness()
     baseline: str | None = None
     """The path of the baseline file, which lists the findings that the user has accepted."""
     node_loss: bool = False
+    """Whether to test that the workloads could lose any one node (--node-loss)."""
     exclusions: Exclusions = Exclusions()
+    """The paths that are not checked."""
 
     def excluding(self, patterns: Sequence[str]) -> Self:
         """Return the settings with the paths of --exclude added. Raises UsageError."""
@@ -37,15 +45,19 @@ class CheckSettings(Record):
 
     def accepting(self, values: Sequence[str]) -> Self:
         """Return the settings with the values of --accept added. Raises UsageError."""
-        more = (Acceptance.parse(each, "--accept") for each in values)
-        return replace(self, fail_on=self.fail_on.accepting(more))
+        accepted = (Acceptance.parse(value, "--accept") for value in values)
+        return replace(self, fail_on=self.fail_on.accepting(accepted))
 
     def apply_to(self, findings: Iterable[Finding]) -> list[Finding]:
-        return [
-            replace(f, severity=self.severities.get(f.rule, f.at_most or RULE[f.rule].severity))
-            for f in findings
-            if f.rule not in self.disabled
-        ]
+        """Return the findings of the enabled rules, each with its final severity."""
+        enabled = []
+        for finding in findings:
+            if finding.rule in self.disabled:
+                continue
+            default_severity = finding.at_most or RULE[finding.rule].severity
+            severity = self.severities.get(finding.rule, default_severity)
+            enabled.append(replace(finding, severity=severity))
+        return enabled
 
     def with_options(
         self,
@@ -57,13 +69,15 @@ class CheckSettings(Record):
         node_loss: bool = False,
     ) -> Self:
         """Return the settings overridden by these options. Raises UsageError for a bad value."""
-        given = dict(_parse_severity(text) for text in severities)
-        off = {_rule(name, "--disable", UsageError) for name in disabled}
+        new_severities = dict(_parse_severity_option(text) for text in severities)
+        newly_disabled = {_parse_rule_code(name, "--disable", UsageError) for name in disabled}
+        # --fail-on replaces the file's failOn, but keeps what the file accepts.
         strictness = Strictness.of(fail_on).accepting(self.fail_on.accepted)
         return replace(
             self,
-            severities={**self.severities, **given},
-            disabled=(self.disabled - given.keys()) | off,
+            severities={**self.severities, **new_severities},
+            # --severity enables a rule again that the file has disabled.
+            disabled=(self.disabled - new_severities.keys()) | newly_disabled,
             fail_on=strictness if fail_on else self.fail_on,
             baseline=self.baseline if baseline is None else baseline,
             node_loss=self.node_loss or node_loss,
@@ -75,50 +89,55 @@ def settings_from(value: Any, name: str) -> CheckSettings:
 
     Raises KschedxError if the content is invalid.
     """
-    whole = {} if value is None else value
-    check = whole.get("check", {}) if isinstance(whole, dict) else None
+    document = {} if value is None else value
+    check = document.get("check", {}) if isinstance(document, dict) else None
     if not isinstance(check, dict):
-        raise _wrong(name, "not an object with the key check")
+        raise _invalid_settings(name, "not an object with the key check")
     for key in check:
         if key not in _FIELDS:
             hint = did_you_mean(closest_names(str(key), _FIELDS, 1))
-            raise _wrong(name, f"check.{key} is not known", hint)
+            raise _invalid_settings(name, f"check.{key} is not known", hint)
     if not isinstance(levels := check.get("severity", {}), dict):
-        raise _wrong(name, "check.severity is not an object of rules and levels")
+        raise _invalid_settings(name, "check.severity is not an object of rules and levels")
     severities = {
-        _rule(str(rule), name): _level(str(level), f"{name}: check.severity.{rule}")
+        _parse_rule_code(str(rule), name): _parse_level(
+            str(level), f"{name}: check.severity.{rule}"
+        )
         for rule, level in levels.items()
     }
     if not isinstance(rules := check.get("disable", []), list):
-        raise _wrong(name, "check.disable is not a list of rules")
-    disabled = frozenset(_rule(str(rule), name) for rule in rules)
+        raise _invalid_settings(name, "check.disable is not a list of rules")
+    disabled = frozenset(_parse_rule_code(str(rule), name) for rule in rules)
     if not isinstance(codes := check.get("accept", []), list):
-        raise _wrong(name, "check.accept is not a list of codes")
+        raise _invalid_settings(name, "check.accept is not a list of codes")
     accepted = (
-        Acceptance.parse(str(each), f"{name}: check.accept", KschedxError) for each in codes
+        Acceptance.parse(str(code), f"{name}: check.accept", KschedxError) for code in codes
     )
-    fail_on = _fail_on(check.get("failOn", []), name).accepting(accepted)
+    fail_on = _parse_fail_on(check.get("failOn", []), name).accepting(accepted)
     if not isinstance(baseline := check.get("baseline"), str | None):
-        raise _wrong(name, "check.baseline is not a path")
+        raise _invalid_settings(name, "check.baseline is not a path")
     if not isinstance(node_loss := check.get("nodeLoss", False), bool):
-        raise _wrong(name, "check.nodeLoss is neither true nor false")
+        raise _invalid_settings(name, "check.nodeLoss is neither true nor false")
     paths = check.get("exclude", [])
     if not isinstance(paths, list) or not all(path and isinstance(path, str) for path in paths):
-        raise _wrong(name, "check.exclude is not a list of paths")
+        raise _invalid_settings(name, "check.exclude is not a list of paths")
+    # The paths are relative to the folder of the settings file.
     exclusions = Exclusions().with_patterns(paths, str(Path(name).parent))
     return CheckSettings(severities, disabled, fail_on, baseline, node_loss, exclusions)
 
 
-def _fail_on(written: Any, name: str) -> Strictness:
+def _parse_fail_on(written: Any, name: str) -> Strictness:
     """Parse one value of failOn, or a list of them. Raises KschedxError for an unknown one."""
     values = written if isinstance(written, list) else [written]
     for value in values:
         if value not in VALUES:
-            raise _wrong(name, f"check.failOn is {value!r}, not one of {', '.join(VALUES)}")
+            raise _invalid_settings(
+                name, f"check.failOn is {value!r}, not one of {', '.join(VALUES)}"
+            )
     return Strictness.of(values)
 
 
-def _parse_severity(text: str) -> tuple[str, Severity]:
+def _parse_severity_option(text: str) -> tuple[str, Severity]:
     """Parse "RULE=LEVEL" into a rule's code and a severity. Raises UsageError if it is invalid."""
     rule, equals, level = text.partition("=")
     if not equals:
@@ -127,10 +146,13 @@ def _parse_severity(text: str) -> tuple[str, Severity]:
             f"--severity {text!r} does not set a severity",
             hint="write RULE=error, RULE=warning or RULE=note",
         )
-    return _rule(rule, "--severity", UsageError), _level(level, f"--severity {rule}", UsageError)
+    return _parse_rule_code(rule, "--severity", UsageError), _parse_level(
+        level, f"--severity {rule}", UsageError
+    )
 
 
-def _level(text: str, place: str, error: type[KschedxError] = KschedxError) -> Severity:
+def _parse_level(text: str, place: str, error: type[KschedxError] = KschedxError) -> Severity:
+    """Parse a severity, or raise `error`. `place` names the option or field in the message."""
     try:
         return Severity(text)
     except ValueError as cause:
@@ -138,16 +160,17 @@ def _level(text: str, place: str, error: type[KschedxError] = KschedxError) -> S
         raise error("not-a-severity", problem) from cause
 
 
-def _rule(text: str, place: str, error: type[KschedxError] = KschedxError) -> str:
+def _parse_rule_code(text: str, place: str, error: type[KschedxError] = KschedxError) -> str:
+    """Return `text` if it is the code of a rule, or raise `error` with `place` in the message."""
     if text in RULE:
         return text
-    near = closest_names(text, RULE, 1)
+    similar_codes = closest_names(text, RULE, 1)
     raise error(
         "no-such-rule",
         f"{place}: unknown rule {text!r}",
-        hint=did_you_mean(near) or f"rules: {', '.join(RULE)}",
+        hint=did_you_mean(similar_codes) or f"rules: {', '.join(RULE)}",
     )
 
 
-def _wrong(name: str, what: str, hint: str | None = None) -> KschedxError:
-    return KschedxError("wrong-settings", f"{name}: {what}", hint=hint or _HINT)
+def _invalid_settings(name: str, problem: str, hint: str | None = None) -> KschedxError:
+    return KschedxError("wrong-settings", f"{name}: {problem}", hint=hint or _HINT)

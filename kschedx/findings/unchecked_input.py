@@ -1,4 +1,9 @@
-"""The parts of the input that would create pods, and that cannot be checked."""
+"""Reports the parts of the input that would create pods, but that `kschedx check` cannot check.
+
+Examples are a Helm chart that was not rendered, and a custom resource whose operator is unknown.
+Each becomes a finding, so that a check never passes in silence over something that it has not seen.
+The base is the version of the manifests that was applied last (--base).
+"""
 
 from collections.abc import Collection, Iterator, Sequence
 from typing import Final
@@ -16,25 +21,29 @@ from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.snapshot import Source
 
 _CREATED_BY_OPERATOR: Final = "only an operator knows the pods of a custom resource"
-_NOT_EXPANDED: Final = {"ApplicationSet": "the Applications that it generates are not rendered"}
-_RESTORE: Final = "Restore that path, remove its entry, or leave this part out with --exclude"
+_REASON_BY_KIND: Final = {"ApplicationSet": "the Applications that it generates are not rendered"}
+"""The reason to give instead of `_CREATED_BY_OPERATOR`, by the kind of the custom resource."""
+_FIX_FOR_MISSING_PATH: Final = (
+    "Restore that path, remove its entry, or leave this part out with --exclude"
+)
 
 
 def unchecked_input(unchecked: UncheckedInput, judged: Collection[ObjectName]) -> Iterator[Finding]:
-    """Yield the charts that are not rendered, the skipped files and the unknown resources.
+    """Yield a finding for each unrendered chart, skipped file and unknown custom resource.
 
-    The resources in `judged` have been checked by the replay of Kueue.
+    `judged` names the custom resources that need no finding, because their pods were checked as
+    jobs of Kueue.
     """
     for item in unchecked.unrendered:
-        origin = not_checked(
-            ObjectName(item.tool, "", item.folder), item.why or MUST_BE_RENDERED, ""
-        )
-        finding = _finding(_not_rendered(origin), item.source, item.arguments)
+        name = ObjectName(item.tool, "", item.folder)
+        origin = not_checked(name, item.why or MUST_BE_RENDERED, "")
+        finding = _finding_on_input(_not_rendered_doubt(origin), item.source, item.arguments)
         if item.why.endswith("does not exist"):
-            finding = _with_fix(finding, _RESTORE, "the finding goes away")
+            finding = _with_fix(finding, _FIX_FOR_MISSING_PATH, "the finding goes away")
         elif item.hint:
             finding = _with_fix(finding, capitalized(item.hint), "it is rendered with them")
         yield finding
+
     for item in unchecked.unrendered_base:
         name = ObjectName(item.tool, "", item.folder)
         origin = RiskOrigin(
@@ -42,30 +51,43 @@ def unchecked_input(unchecked: UncheckedInput, judged: Collection[ObjectName]) -
             f"the change is not compared with {name}",
             "the base must be rendered first",
         )
-        finding = _finding(_not_rendered(origin), item.source, ())
+        finding = _finding_on_input(_not_rendered_doubt(origin), item.source, ())
         yield _with_fix(finding, item.advice_for_base, "the change is compared with it")
+
     for skipped in unchecked.skipped:
         name = ObjectName(skipped.kind, skipped.namespace, skipped.name)
         doubt = Doubt.of(not_checked(name, skipped.why, "skipped"), DoubtCode.NOT_READ)
-        yield _finding(doubt, skipped.source, skipped.arguments)
-    for custom in unchecked.custom_resources:
-        if (name := ObjectName(custom.kind, custom.namespace, custom.name)) not in judged:
-            why = _NOT_EXPANDED.get(custom.kind, _CREATED_BY_OPERATOR)
-            origin = not_checked(name, MUST_BE_RENDERED if custom.renderer else why, OF_RESOURCE)
-            doubt = Doubt.of(origin, DoubtCode.CUSTOM_RESOURCE)
-            yield _finding(doubt, custom.source, custom.renderer)
+        yield _finding_on_input(doubt, skipped.source, skipped.arguments)
+
+    for resource in unchecked.custom_resources:
+        name = ObjectName(resource.kind, resource.namespace, resource.name)
+        if name in judged:
+            continue
+        if resource.renderer:
+            why = MUST_BE_RENDERED
+        else:
+            why = _REASON_BY_KIND.get(resource.kind, _CREATED_BY_OPERATOR)
+        doubt = Doubt.of(not_checked(name, why, OF_RESOURCE), DoubtCode.CUSTOM_RESOURCE)
+        yield _finding_on_input(doubt, resource.source, resource.renderer)
 
 
 def _with_fix(finding: Finding, action: str, result: str) -> Finding:
+    """Return the finding with one manual fix: what to do, and what that achieves."""
     from kschedx.advice.pipeline import only_fix  # slow, and rarely needed
 
     return replace(finding, fixes=(only_fix(action, result),))
 
 
-def _not_rendered(origin: RiskOrigin) -> Doubt:
+def _not_rendered_doubt(origin: RiskOrigin) -> Doubt:
+    """Return a doubt that is reported under the rule "not-rendered", which is an error."""
     return replace(Doubt.of(origin), topic=RiskTopic.NOT_RENDERED)
 
 
-def _finding(doubt: Doubt, place: Source | None, renderer: Sequence[str]) -> Finding:
+def _finding_on_input(doubt: Doubt, place: Source | None, renderer: Sequence[str]) -> Finding:
+    """Return the finding for a doubt about the input at `place`.
+
+    `renderer` is the command that would render that input, such as `helm template`; empty if there
+    is none. The finding then suggests piping its output into `kschedx check`.
+    """
     command = check_output_of(renderer) if renderer else ""
     return replace(finding_of(doubt), place=place, command=command, about_input=True)

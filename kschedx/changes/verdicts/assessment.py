@@ -1,4 +1,11 @@
-"""Assessment: the risks and doubts of a change, and the one verdict that follows from them."""
+"""Combines the risks and doubts of a change into the answer to "Is this change safe?".
+
+A risk is a harm that the change would or may do, and a doubt is something unknown that could hide a
+risk. The worst risk gives the verdict, such as "Stuck" or "Unsafe". An `Assessment` words the
+answer in three parts: the opening sentences (`text`), labelled lines such as "Why: ..." (`rows`),
+and a table of each workload's Ready pods (`table`). Much of the code keeps these parts from
+repeating each other. A row or line marked `is_detail` is shown only with --details.
+"""
 
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Sequence
@@ -23,12 +30,18 @@ from kschedx.replay.simulate.effect import Effect
 from kschedx.replay.simulate.events import Disruption
 
 IF_HARMLESS: Final = "If what is unknown does no harm"
+"""The start of a sentence on what would happen if all doubts proved unfounded."""
 _MAX_ROWS: Final = 3
-"""Further risks and doubts are left to --details."""
+"""Maximum number of further risks, or of doubts, that are shown without --details."""
 _MAX_WORDS_BEFORE_NAMES: Final = 32
-"""A longer verdict only counts the other workloads, so that it stays within 45 words."""
-_STOPPING: Final = (Verdict.REFUSED, Verdict.STUCK)
-_LASTING: Final = (RiskCode.LOSS, RiskCode.NO_RESTART)
+"""If the worst risk takes more words, other workloads are counted instead of named.
+
+That keeps the opening sentences within 45 words.
+"""
+_STOPPING_VERDICTS: Final = (Verdict.REFUSED, Verdict.STUCK)
+"""The verdicts that say that the change does not complete."""
+_LASTING_RISKS: Final = (RiskCode.LOSS, RiskCode.NO_RESTART)
+"""The risks that leave a workload without some of its pods, now or after their next restart."""
 
 
 class Assessment(Record):
@@ -43,30 +56,33 @@ class Assessment(Record):
 
     @classmethod
     def of(cls, risks: Iterable[Risk], doubts: Iterable[Doubt] = ()) -> Self:
-        """Order the risks, and drop repetitions."""
+        """Return an assessment with the worst risks first, and without repeated risks or doubts."""
         by_key: dict[object, Risk] = {}
-        for risk in sorted(risks, key=lambda each: each.order):
+        for risk in sorted(risks, key=lambda risk: risk.order):
             by_key.setdefault(risk.key, risk)
         by_message: dict[str, Doubt] = {}
-        for doubt in sorted(doubts, key=lambda each: not each.is_about_outcome):
+        # Doubts on whether the change completes come before those on whether it is safe.
+        for doubt in sorted(doubts, key=lambda doubt: not doubt.is_about_outcome):
             by_message.setdefault(doubt.message, doubt)
         return cls(tuple(by_key.values()), tuple(by_message.values()))
 
     @classmethod
     def of_issues(cls, issues: Collection[Issue]) -> Self:
-        risks = (each for each in issues if isinstance(each, Risk))
-        return cls.of(risks, (each for each in issues if isinstance(each, Doubt)))
+        """Return the assessment for a mixed collection of risks and doubts."""
+        risks = (issue for issue in issues if isinstance(issue, Risk))
+        doubts = (issue for issue in issues if isinstance(issue, Doubt))
+        return cls.of(risks, doubts)
 
     @classmethod
     def across(cls, parts: Sequence[Self]) -> Self:
         """Combine the assessments of several changes."""
-        found = cls.of_issues([issue for part in parts for issue in part.issues])
-        assumed = dict.fromkeys(each for part in parts for each in part.assumptions)
-        return replace(found, assumptions=tuple(assumed))
+        combined = cls.of_issues([issue for part in parts for issue in part.issues])
+        assumptions = dict.fromkeys(assumption for part in parts for assumption in part.assumptions)
+        return replace(combined, assumptions=tuple(assumptions))
 
     @published
     def verdict(self) -> Verdict:
-        """That of the worst risk. Without a risk, it is `not-checked` if there is a doubt."""
+        """The verdict of the worst risk; without a risk, `not-checked` if there is a doubt."""
         if self.risks:
             return self.risks[0].verdict
         return Verdict.NOT_CHECKED if self.doubts else Verdict.OK
@@ -93,40 +109,48 @@ class Assessment(Record):
         return next((risk for risk in self.risks if risk.code is RiskCode.DATA_LOSS), worst)
 
     def text(self, if_ok: str) -> str:
-        """Return the verdict in one or two sentences. `if_ok` says what a safe change does."""
+        """Return the opening sentences, such as "Stuck: the rollout of ... would deadlock".
+
+        `if_ok` is a clause on what the change does, for the case that it has no risk or doubt.
+        """
         word = self.verdict.word
+        if not self.risks and not self.doubts:
+            return f"{word}: {if_ok}."
         if not self.risks:
-            clause = (
-                _with_line(self.doubts[0].message, self.doubts[0].line) if self.doubts else if_ok
-            )
-            return f"{word}: {clause}."
+            return f"{word}: {_with_line(self.doubts[0].message, self.doubts[0].line)}."
+
         worst = self.risks[0]
-        if (loss := self.leading_risk) is not worst:
-            first = (
-                f"{word}: {_with_line(loss.part_of or loss.clause, loss.line)}, and {worst.clause}."
-            )
-            return f"{first} {begin_sentence(loss.cause)}" if loss.cause else first
-        first = f"{word}: {_with_line(worst.clause, worst.line)}."
+        if self.leading_risk is not worst:
+            # The change gets stuck and also loses data. One sentence says both.
+            loss = self.leading_risk
+            loss_clause = _with_line(loss.part_of or loss.clause, loss.line)
+            opening = f"{word}: {loss_clause}, and {worst.clause}."
+            return f"{opening} {begin_sentence(loss.cause)}" if loss.cause else opening
+
+        # `part_of` is set if the risk comes from the deletion of a whole namespace.
+        opening = f"{word}: {_with_line(worst.part_of or worst.clause, worst.line)}."
         if worst.part_of:
-            first = f"{word}: {_with_line(worst.part_of, worst.line)}."
             if worst.code is RiskCode.REMOVED:
-                return first
-            first += f" {as_sentence(worst.clause)}"
+                return opening  # it is obvious that the namespace's workloads go with it
+            opening += f" {as_sentence(worst.clause)}"
         cause = begin_sentence(worst.cause) if worst.cause else ""
-        return " ".join(filter(None, (first, cause, self._further_harm())))
+        return " ".join(filter(None, (opening, cause, self._describe_further_harm())))
 
     @property
     def names_larger_deletion(self) -> bool:
-        """Whether the verdict has the `part_of` of a risk."""
-        return bool(self.risks and (self._destroyed() or self.risks[0]).part_of)
+        """Whether the opening sentences say that the change deletes a namespace."""
+        return bool(self.risks and (self._damage_despite_stop() or self.risks[0]).part_of)
 
-    def _further_harm(self) -> str:
-        """Return a sentence on what a stopped change destroys, or on the other workloads."""
+    def _describe_further_harm(self) -> str:
+        """Return a sentence on what a refused or stuck change destroys, or on other workloads.
+
+        The result is empty if there is nothing to add to the worst risk.
+        """
         worst = self.risks[0]
-        if destroyed := self._destroyed():
+        if destroyed := self._damage_despite_stop():
             return as_sentence(destroyed.part_of or destroyed.clause)
-        if same := self._named_in_verdict:
-            return f"{same_risk_clause(worst, same)}."
+        if same_risks := self._risks_named_with_worst:
+            return f"{same_risk_clause(worst, same_risks)}."
         if count := len(self._other_workloads):
             others = format_count(count, "more workload" if worst.workload else "workload")
             return f"{others} {inflect(count, 'is', 'are')} affected."
@@ -134,170 +158,230 @@ class Assessment(Record):
 
     @property
     def _other_workloads(self) -> set[ObjectName]:
-        """The workloads with a risk as bad as the worst, apart from the one that has that."""
+        """The workloads, besides that of the worst risk, that have a risk with the same verdict."""
         worst = self.risks[0]
-        alike = (risk.workload for risk in self.risks if risk.verdict is worst.verdict)
-        return {workload for workload in alike if workload and workload != worst.workload}
+        workloads = (risk.workload for risk in self.risks if risk.verdict is worst.verdict)
+        return {workload for workload in workloads if workload and workload != worst.workload}
 
     @property
-    def _named_in_verdict(self) -> list[Risk]:
-        """The risks of the other workloads if all are the same as the worst, and there is room."""
-        worst, *others = self.risks
-        if (
-            self._destroyed()
-            or worst.part_of
-            or len(worst.message.split()) > _MAX_WORDS_BEFORE_NAMES
-        ):
-            return []
-        same = [risk for risk in others if is_same_risk(worst, risk)]
-        is_all = {risk.workload for risk in same} == self._other_workloads
-        return same if is_all and len(same) <= _MAX_ROWS else []
+    def _risks_named_with_worst(self) -> list[Risk]:
+        """The risks of the other workloads, if the opening sentences name these workloads.
 
-    def _destroyed(self) -> Risk | None:
-        """Return the harm that must not hide behind "Refused" or "Stuck"."""
+        They do if there is room, and if all of those workloads have the same risk as the worst.
+        Otherwise the list is empty.
+        """
+        worst, *others = self.risks
+        is_long = len(worst.message.split()) > _MAX_WORDS_BEFORE_NAMES
+        if self._damage_despite_stop() or worst.part_of or is_long:
+            return []
+        same_risks = [risk for risk in others if is_same_risk(worst, risk)]
+        covers_all_workloads = {risk.workload for risk in same_risks} == self._other_workloads
+        return same_risks if covers_all_workloads and len(same_risks) <= _MAX_ROWS else []
+
+    def _damage_despite_stop(self) -> Risk | None:
+        """Return the worst damage that a refused or stuck change still does; None if there is none.
+
+        The opening sentences name it, as "Refused" or "Stuck" alone suggests that nothing happens.
+        """
         worst = self.risks[0]
         if self.leading_risk is not worst:
             return self.leading_risk
-        for risk in self.risks if worst.verdict in _STOPPING else ():
-            ends_down = risk.effect and risk.effect.ends_down and risk.workload != worst.workload
-            if ends_down or risk.code in (
-                RiskCode.DATA_LOSS,
-                RiskCode.NO_ENDPOINTS,
-                RiskCode.REMOVED,
-            ):
+        if worst.verdict not in _STOPPING_VERDICTS:
+            return None
+        for risk in self.risks:
+            if risk.code in (RiskCode.DATA_LOSS, RiskCode.NO_ENDPOINTS, RiskCode.REMOVED):
                 return risk
-            if worst.verdict is Verdict.REFUSED and risk.effect:
+            if not risk.effect:
+                continue
+            takes_other_workload_down = risk.effect.ends_down and risk.workload != worst.workload
+            # Of a refused change, the user expects no effect on any pod.
+            if takes_other_workload_down or worst.verdict is Verdict.REFUSED:
                 return risk
         return None
 
     def rows(self) -> Iterator[Row]:
-        """Yield the facts behind the verdict, and what neither it nor the table says."""
+        """Yield the facts behind the verdict, and then further risks, doubts and assumptions."""
+        further_doubts = self.doubts
         if self.risks:
             yield from self._risk_rows()
         elif self.doubts:
+            # Without a risk, the first doubt is in the opening sentence.
             yield from self.doubts[0].rows
-        for place, doubt in enumerate(self.doubts if self.risks else self.doubts[1:]):
+            further_doubts = self.doubts[1:]
+        for position, doubt in enumerate(further_doubts):
             text = _with_line(doubt.message, doubt.line)
-            yield Row(Label.UNSURE, text, is_detail=place >= _MAX_ROWS)
-            for row in doubt.rows:  # under their own labels, they would seem to explain the verdict
+            yield Row(Label.UNSURE, text, is_detail=position >= _MAX_ROWS)
+            for row in doubt.rows:
+                # Under its own label, such as Why, the row would seem to explain the verdict.
                 label = row.label if row.label is Label.CHECK else Label.UNSURE
-                yield replace(row, label=label, is_detail=row.is_detail or place > 0)
-        if self.verdict not in _STOPPING:
+                yield replace(row, label=label, is_detail=row.is_detail or position > 0)
+        if self.verdict not in _STOPPING_VERDICTS:
             yield from assumption_rows(self.assumptions)
 
     def check_rows(self) -> list[Row]:
-        """Return the ways to settle the doubts, for a list that shows no other rows of them."""
+        """Return only the Check rows, which tell the user how to settle the doubts.
+
+        This is for an answer that lists many changes, and has no room for the doubts' other rows.
+        """
         rows = (row for doubt in self.doubts for row in doubt.rows if row.label is Label.CHECK)
-        found = enumerate(dict.fromkeys(rows))
-        return [replace(row, is_detail=place >= _MAX_ROWS) for place, row in found]
+        distinct_rows = dict.fromkeys(rows)
+        return [
+            replace(row, is_detail=position >= _MAX_ROWS)
+            for position, row in enumerate(distinct_rows)
+        ]
 
     def _risk_rows(self) -> Iterator[Row]:
-        worst, *others = self.risks
-        if self.leading_risk is not worst and worst.cause:  # the verdict has no room for it
+        """Yield the facts behind the worst risk, and then the rows on all other risks."""
+        worst = self.risks[0]
+        if self.leading_risk is not worst and worst.cause:
+            # The opening sentences give the cause of the lost data instead.
             yield Row(Label.WHY, worst.cause, is_replayed=True)
         yield from worst.rows
-        explained = {worst.workload}
-        causes = {"", worst.cause}
-        # The line on the stuck rollout of such a workload has the cause of its loss.
-        stuck = {risk.workload for risk in others if risk.code is RiskCode.STUCK and risk.cause}
-        for risk in (each for each in others if each.effect and each.code in _LASTING):
-            if risk.workload not in explained and risk.cause not in causes:
-                text = f"{risk.workload}: {risk.cause}"
-                is_detail = len(explained) > 1 or risk.code is RiskCode.NO_RESTART
-                if risk.effect and Disruption.PREEMPTED in risk.effect.disruptions:
-                    is_detail = True  # the table says so
-                is_detail = is_detail or risk.workload in stuck
-                # As a Why row, it would seem to explain what stops the change.
-                label = Label.HARM if worst.verdict in _STOPPING else Label.WHY
-                yield Row(label, text, is_detail=is_detail, is_replayed=True)
-                explained.add(risk.workload)
-                causes.add(risk.cause)
+        yield from self._causes_of_other_losses()
         yield from self._harm_rows()
 
-    def _harm_rows(self) -> Iterator[Row]:
-        """Yield a line for each further risk, or one for all workloads that share it."""
+    def _causes_of_other_losses(self) -> Iterator[Row]:
+        """Yield a row for each further workload that loses pods for a reason not given yet."""
         worst, *others = self.risks
-        said = {risk.clause for risk in (worst, self._destroyed()) if risk}
-        unlisted = [risk for risk in others if risk.clause not in said]
-        if not self._stops_no_pod:
-            unlisted = [risk for risk in unlisted if not risk.effect]
-        is_harm = worst.verdict not in _STOPPING and worst.code is not RiskCode.HELD
-        alone = []
-        (_, *same), *groups = grouped_risks([worst, *unlisted])
-        if same and not self._named_in_verdict:
-            yield Row(Label.HARM, same_risk_clause(worst, same), is_replayed=True)
-        for group in groups[:_MAX_ROWS]:
+        explained_workloads = {worst.workload}
+        given_causes = {worst.cause}
+        # The Harm row on a workload's stuck rollout already gives the cause of its loss.
+        stuck_workloads = {
+            risk.workload for risk in others if risk.code is RiskCode.STUCK and risk.cause
+        }
+        # As a Why row, a cause would seem to explain what stops the change.
+        label = Label.HARM if worst.verdict in _STOPPING_VERDICTS else Label.WHY
+        for risk in others:
+            if not risk.effect or risk.code not in _LASTING_RISKS or not risk.cause:
+                continue
+            if risk.workload in explained_workloads or risk.cause in given_causes:
+                continue
+            is_detail = (
+                len(explained_workloads) > 1  # only the first of these rows can be shown
+                or risk.code is RiskCode.NO_RESTART
+                or Disruption.PREEMPTED in risk.effect.disruptions  # the table says so
+                or risk.workload in stuck_workloads
+            )
+            yield Row(
+                label, f"{risk.workload}: {risk.cause}", is_detail=is_detail, is_replayed=True
+            )
+            explained_workloads.add(risk.workload)
+            given_causes.add(risk.cause)
+
+    def _harm_rows(self) -> Iterator[Row]:
+        """Yield a Harm row for each group of workloads with the same risk, and for each risk.
+
+        The row of a single risk is a detail, unless no other part of the answer shows that risk.
+        """
+        worst, *others = self.risks
+        groups = grouped_risks([worst, *self._risks_not_shown_elsewhere()])
+        group_of_worst, *other_groups = groups
+        same_as_worst = group_of_worst[1:]
+        if same_as_worst and not self._risks_named_with_worst:
+            yield Row(Label.HARM, same_risk_clause(worst, same_as_worst), is_replayed=True)
+
+        shown_singly = []
+        for group in other_groups[:_MAX_ROWS]:
             first = group[0]
             if len(group) > 1 or first.code is RiskCode.HELD:
-                is_explained = all(risk.cause for risk in group)
-                cause = (first.shared_cause or first.cause) if is_explained else ""
+                # Of many risks only the worst are explained, and the rest may have other causes.
+                all_have_cause = all(risk.cause for risk in group)
+                cause = (first.shared_cause or first.cause) if all_have_cause else ""
                 text = ": ".join(filter(None, (shared_clause(group), cause)))
                 yield Row(Label.HARM, _with_line(text, first.line), is_replayed=True)
             else:
-                alone.append(first)
-        for risk in self.risks if is_harm else others:
+                shown_singly.append(first)
+
+        # A change that is refused, stuck or held does no harm by that alone.
+        worst_is_harm = worst.verdict not in _STOPPING_VERDICTS and worst.code is not RiskCode.HELD
+        harms = list(self.risks) if worst_is_harm else others
+        for risk in harms:
             text = _with_line(risk.clause if risk.effect else risk.message, risk.line)
-            yield Row(Label.HARM, text, is_detail=risk not in alone, is_replayed=True)
+            yield Row(Label.HARM, text, is_detail=risk not in shown_singly, is_replayed=True)
+
+    def _risks_not_shown_elsewhere(self) -> list[Risk]:
+        """Return the risks that neither the opening sentences nor the table show."""
+        worst, *others = self.risks
+        opening_clauses = {risk.clause for risk in (worst, self._damage_despite_stop()) if risk}
+        risks = [risk for risk in others if risk.clause not in opening_clauses]
+        if self._only_prevents_restarts:
+            return risks  # the Harm rows take the place of the table
+        return [risk for risk in risks if not risk.effect]
 
     def table(self, effects: Sequence[Effect]) -> EffectTable:
-        """Return the table of Ready pods, which begins with the workloads that have a risk."""
-        listed: dict[Owner, Effect] = {}
+        """Return the table of Ready pods, which begins with the workloads that have a risk.
+
+        `effects` say what the change does to each workload that it touches.
+        """
+        at_risk: dict[Owner, Effect] = {}
         notes: dict[Owner, list[str]] = {}
         for risk in self.risks:
             if risk.effect is not None:
-                listed.setdefault(risk.effect.owner, risk.effect)
+                at_risk.setdefault(risk.effect.owner, risk.effect)
                 notes.setdefault(risk.effect.owner, []).append(risk.note)
-        others = (each for each in effects if each.owner not in listed)
-        table = table_of((*listed.values(), *others), notes)
-        if (self._stops_no_pod or self._says_who_is_down) and not table.rest:
-            shown = [line for line in table.lines if not line.is_detail]
-            if len(shown) == len(listed):
-                return replace(table, lines=tuple(replace(e, is_detail=True) for e in table.lines))
+        other_effects = (effect for effect in effects if effect.owner not in at_risk)
+        table = table_of((*at_risk.values(), *other_effects), notes)
+
+        # Leave the whole table to --details if it would only repeat the rest of the answer.
+        if (self._only_prevents_restarts or self._opening_covers_all_losses) and not table.rest:
+            shown_lines = [line for line in table.lines if not line.is_detail]
+            if len(shown_lines) == len(at_risk):
+                lines = tuple(replace(line, is_detail=True) for line in table.lines)
+                return replace(table, lines=lines)
         return table
 
     @property
-    def _says_who_is_down(self) -> bool:
-        """Whether the only harm to pods is that a stuck workload has none, as the verdict says."""
+    def _opening_covers_all_losses(self) -> bool:
+        """Whether the opening sentence says that a stuck workload is down, and no other suffers."""
         if not self.risks or not self.risks[0].says_is_down:
             return False
         return all(risk.workload == self.risks[0].workload for risk in self.risks if risk.effect)
 
     @property
-    def _stops_no_pod(self) -> bool:
-        """Whether the risks' lines in the table would be few, and each have three equal numbers."""
-        listed = [risk for risk in self.risks if risk.effect]
-        if not 0 < len(listed) <= _MAX_ROWS + 1 or self.risks[0].code is not RiskCode.NO_RESTART:
+    def _only_prevents_restarts(self) -> bool:
+        """Whether a few workloads could not restart their pods, but none loses a Ready pod now.
+
+        Their lines in the table would then show the same number before, during and after the
+        change, so Harm rows name these workloads instead.
+        """
+        in_table = [risk for risk in self.risks if risk.effect]
+        if not 0 < len(in_table) <= _MAX_ROWS + 1 or self.risks[0].code is not RiskCode.NO_RESTART:
             return False
-        if any(risk.code is not RiskCode.NO_RESTART for risk in listed):
+        if any(risk.code is not RiskCode.NO_RESTART for risk in in_table):
             return False
-        if any(risk.effect.dips for risk in listed if risk.effect):
+        if any(risk.effect.dips for risk in in_table if risk.effect):
             return False
         return len(grouped_risks(self.risks[1:])) <= _MAX_ROWS  # the Harm rows can name them all
 
 
 def _with_line(clause: str, line: int) -> str:
+    """Prefix the clause with the line of the user's script that it is about, unless that is 0."""
     return f"in line {line}, {clause}" if line else clause
 
 
 def counted_verdicts(verdicts: Iterable[Verdict], noun: str) -> str:
-    """Return a clause such as "of 5 drains, 1 is stuck and 4 are OK"."""
+    """Return a clause such as "of 5 drains, 1 gets stuck and 4 have no risk"."""
     counts = Counter(verdicts)
     total = counts.total()
-    states = {each: inflect(counts[each], *_STATES[each]) for each in Verdict if counts[each]}
-    if len(states) == 1:
-        which = {1: f"the only {noun}", 2: f"both {noun}s"}.get(total, f"all {total} {noun}s")
-        return f"{which} {''.join(states.values())}"
-    parts = [f"{counts[verdict]} {state}" for verdict, state in states.items()]
+    predicates = {
+        verdict: inflect(counts[verdict], *_PREDICATES[verdict])
+        for verdict in Verdict
+        if counts[verdict]
+    }
+    if len(predicates) == 1:
+        subject = {1: f"the only {noun}", 2: f"both {noun}s"}.get(total, f"all {total} {noun}s")
+        return f"{subject} {''.join(predicates.values())}"
+    parts = [f"{counts[verdict]} {state}" for verdict, state in predicates.items()]
     return f"of {total} {noun}s, {join_all(parts)}"
 
 
 def if_doubts_are_harmless(count: int, noun: str) -> str:
-    """Return a sentence on the items of a list that only doubts keep from being OK, if any."""
-    which = f"{format_count(count, noun)} that {inflect(count, 'is', 'are')} not checked"
-    return f"{IF_HARMLESS}, {which} would have no risk." if count else ""
+    """Return a sentence that `count` changes, such as drains, have only doubts; "" if it is 0."""
+    subject = f"{format_count(count, noun)} that {inflect(count, 'is', 'are')} not checked"
+    return f"{IF_HARMLESS}, {subject} would have no risk." if count else ""
 
 
-_STATES: Final = {
+_PREDICATES: Final = {
     Verdict.REFUSED: ("is refused", "are refused"),
     Verdict.STUCK: ("gets stuck", "get stuck"),
     Verdict.UNSAFE: ("is unsafe", "are unsafe"),
@@ -305,3 +389,4 @@ _STATES: Final = {
     Verdict.NOT_CHECKED: ("is not checked", "are not checked"),
     Verdict.OK: ("has no risk", "have no risk"),
 }
+"""The singular and the plural predicate for each verdict."""

@@ -1,4 +1,9 @@
-"""Assumption: what nobody can know before a change is made, such as whether an image works."""
+"""What nobody can know before a change is made, such as whether a new image works.
+
+kschedx simulates scheduling, but not the application. So the answer on a change has a line such as
+"Assumes: that image web:2 exists and starts". This module holds the facts for that line, one
+`Assumption` for each changed object, and words them.
+"""
 
 from collections.abc import Iterator, Sequence
 from typing import Final
@@ -10,7 +15,8 @@ from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.references import ObjectName
 
 STAYS_DOWN: Final = "If not, it stays down until you roll back"
-_OF_TIMING: Final = frozenset(
+"""The value of `Assumption.if_not` for a workload that has no Ready pod if its new pods fail."""
+_TIMING_FIELDS: Final = frozenset(
     {"concurrencyPolicy", "schedule", "startingDeadlineSeconds", "timeZone"}
 )
 """The fields that say when pods run, and cannot keep them from working."""
@@ -23,10 +29,11 @@ class Assumption(Record):
     fields: tuple[str, ...] = ()
     """The names of the changed fields, such as "env". A new workload has none."""
     images: tuple[str, ...] = ()
-    """The images that it did not have before."""
+    """The images that the object did not have before."""
     if_not: str = ""
     """A sentence on what happens if its new pods never become Ready; may be empty."""
     has_pods: Hidden[bool] = False
+    """Whether the object has a pod template, as a workload does."""
 
     @published
     def message(self) -> str:
@@ -35,47 +42,62 @@ class Assumption(Record):
 
 
 def assumption_rows(assumptions: Sequence[Assumption]) -> Iterator[Row]:
-    """Yield one row for all. If that leaves something out, --details has a row for each."""
+    """Yield one row for all assumptions. If there are several, --details adds a row for each."""
     if not assumptions:
         return
-    with_pods = [each for each in assumptions if each.has_pods]
-    if_not = with_pods[0].if_not if len(with_pods) == 1 else _worst_case(with_pods)
-    is_obvious = all(
-        e.has_pods and not e.images and _OF_TIMING.issuperset(e.fields) for e in assumptions
-    )
-    yield replace(_row(", and that ".join(_clauses(assumptions)), if_not), is_detail=is_obvious)
-    for each in assumptions if assumptions[1:] else ():
-        subject = f"for {each.object}, " if each.images else ""
-        row = _row(each.message, each.if_not).as_detail()
+    with_pods = [assumption for assumption in assumptions if assumption.has_pods]
+    if_not = with_pods[0].if_not if len(with_pods) == 1 else _describe_worst_case(with_pods)
+    combined = _assumes_row(", and that ".join(_clauses(assumptions)), if_not)
+    yield replace(combined, is_detail=all(map(_changes_only_timing, assumptions)))
+    if len(assumptions) == 1:
+        return
+    for assumption in assumptions:
+        # The clause on an image does not name the object.
+        subject = f"for {assumption.object}, " if assumption.images else ""
+        row = _assumes_row(assumption.message, assumption.if_not).as_detail()
         yield replace(row, text=f"{subject}{row.text}")
 
 
-def _row(clause: str, if_not: str) -> Row:
+def _changes_only_timing(assumption: Assumption) -> bool:
+    """Return whether the change is one like a CronJob's new schedule, which cannot break pods."""
+    return (
+        assumption.has_pods
+        and not assumption.images
+        and _TIMING_FIELDS.issuperset(assumption.fields)
+    )
+
+
+def _assumes_row(clause: str, if_not: str) -> Row:
     return Row(Label.ASSUMES, ". ".join(filter(None, (f"that {clause}", if_not))))
 
 
 def _clauses(assumptions: Sequence[Assumption]) -> Iterator[str]:
-    images = list(dict.fromkeys(image for each in assumptions for image in each.images))
+    """Yield a clause on the new images and a clause on the changed fields, if there are any."""
+    images = list(dict.fromkeys(image for assumption in assumptions for image in assumption.images))
     if len(images) == 1:
-        yield f"image {images[0].rpartition('/')[2].partition('@')[0]} exists and starts"
+        name_and_tag = images[0].rpartition("/")[2].partition("@")[0]  # no registry, no digest
+        yield f"image {name_and_tag} exists and starts"
     elif images:
         yield f"{len(images)} new images exist and start"
-    changed = [each for each in assumptions if each.fields]
+
+    changed = [assumption for assumption in assumptions if assumption.fields]
     if not changed:
         return
-    names = join_few_names([str(e.object) for e in changed])
+    names = join_few_names([str(assumption.object) for assumption in changed])
     verb = inflect(len(changed), "works", "work")
-    if all(each.has_pods for each in changed):
+    if all(assumption.has_pods for assumption in changed):
+        # "It" refers to the image, if the only new image belongs to the only changed object.
         subject = "it" if len(images) == len(changed) == 1 and changed[0].images else names
-        fields = list(dict.fromkeys(field for each in changed for field in each.fields))
+        fields = list(dict.fromkeys(field for assumption in changed for field in assumption.fields))
         yield f"{subject} {verb} with the new {join_few_names(fields)}"
     else:
         yield f"{names} {verb} as written"
 
 
-def _worst_case(assumptions: Sequence[Assumption]) -> str:
-    down = [each.object for each in assumptions if each.if_not == STAYS_DOWN]
+def _describe_worst_case(assumptions: Sequence[Assumption]) -> str:
+    """Return a sentence on the workloads that stay down if their new pods fail; "" if none does."""
+    down = [assumption.object for assumption in assumptions if assumption.if_not == STAYS_DOWN]
     if down:
-        who = str(down[0]) if len(down) == 1 else f"{len(down)} workloads"
-        return f"If not, {who} may stay down until you roll back"
+        subject = str(down[0]) if len(down) == 1 else f"{len(down)} workloads"
+        return f"If not, {subject} may stay down until you roll back"
     return ""

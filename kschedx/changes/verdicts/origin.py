@@ -1,4 +1,10 @@
-"""RiskOrigin: the written object that causes a risk or a doubt, and its fields at fault."""
+"""Ties a risk of a change to the object that causes it, and to the fields that may be at fault.
+
+Suppose that a manifest gives a Deployment a nodeSelector that no node matches. The risk is that its
+rollout gets stuck. The `RiskOrigin` names the Deployment, says what would happen, and lists the
+nodeSelector as a `SuspectField`, so that `kschedx check` can point at that line. A "written" object
+is one that the change creates or updates. Fields of type `Hidden` are left out of JSON reports.
+"""
 
 from collections.abc import Hashable
 from typing import Final, Self
@@ -18,11 +24,14 @@ NEXT_ROLLOUT: Final = "next rollout"
 
 
 OF_ROLLOUT: Final = "rollout"
-"""Its value for a rollout whose end is not known."""
+"""The value of `RiskOrigin.about` for a rollout whose outcome is not known."""
 POSSIBLE_ROLLOUT: Final = "possible rollout"
-"""Its value for a rollout that starts only if a field changes which the input lacks."""
+"""The value of `RiskOrigin.about` for a rollout that may or may not start.
+
+It starts if the change touches a field that the input does not show.
+"""
 OF_INPUT: Final = "input"
-"""Its value for new pods that need a fact which the input lacks."""
+"""The value of `RiskOrigin.about` for new pods that depend on a fact which the input lacks."""
 
 
 class SuspectField(Record):
@@ -37,20 +46,25 @@ class SuspectField(Record):
     object: ObjectName | None = None
     """The object that has the field; None if that is the object of the `RiskOrigin`."""
     hides_value: bool = False
-    """Whether an excerpt shows only its key, as the value may be secret."""
+    """Whether a quotation of the field shows only its key, because the value may be secret."""
 
     def paths_in(self, kind: str) -> tuple[FieldPath, ...]:
-        """Return the path from the top of an object of this kind, once for each template."""
-        if self.in_pod and len(templates := workload_kind(kind).template_paths) > 1:
-            return tuple(("spec", *template, "spec", *self.path) for template in templates)
-        start = POD_SPEC_PATHS.get(kind, "/spec/tasks/template/spec") if self.in_pod else ""
-        return ((*start.split("/")[1:], *self.path),)
+        """Return the field's path from the top of an object of this kind, once per pod template."""
+        if not self.in_pod:
+            return ((*self.path,),)
+        template_paths = workload_kind(kind).template_paths
+        if len(template_paths) > 1:
+            return tuple(("spec", *template, "spec", *self.path) for template in template_paths)
+        # The default is the path in a Job of Volcano, whose tasks have the templates.
+        pod_spec_path = POD_SPEC_PATHS.get(kind, "/spec/tasks/template/spec")
+        return ((*pod_spec_path.split("/")[1:], *self.path),)
 
 
 class RiskFacts(Record):
-    """The values behind the words of an origin. Each kind of cause has a subclass.
+    """The data behind an origin's text, from which its fixes are made. Each cause has a subclass.
 
-    They may hold whole simulations, so origins are compared by their words alone.
+    The data may include whole simulations. So all instances of one class compare equal, and origins
+    are in effect compared by their text alone.
     """
 
     def __eq__(self, other: object) -> bool:
@@ -61,7 +75,10 @@ class RiskFacts(Record):
 
 
 class RiskOrigin(Record):
-    """A written object, and what becomes of it. `check` reports it as a finding, at its line."""
+    """An object that a change writes, with the problem that this would cause.
+
+    `check` reports it as a finding, at the object's line in the manifests.
+    """
 
     object: ObjectName
     headline: Hidden[str]
@@ -71,7 +88,7 @@ class RiskOrigin(Record):
     rows: tuple[Row, ...] = ()
     """The facts that decide the finding, its harm, and the doubts."""
     outlook: Hidden[str] = ""
-    """Sentences on the state in which it ends, such as "The 3 old pods keep serving."."""
+    """Sentences on the state after the change, such as "The 3 old pods keep serving." """
     facts: Hidden[RiskFacts | None] = None
     suspects: Hidden[tuple[SuspectField, ...]] = ()
     """The fields that may be at fault. The first that the manifests contain is reported."""
@@ -91,18 +108,21 @@ class RiskOrigin(Record):
     object.
     """
     shared_cause: Hidden[Hashable] = None
-    """The values that `cause` describes, if a diagnosis has them. They then group the findings."""
+    """The data that `cause` describes, if available. Findings are then grouped by it instead."""
     blames_other_object: Hidden[bool] = False
     """Whether `label` is about another object, such as a quota. It then goes in the headline."""
     is_minor: Hidden[bool] = False
-    """Whether it is a mild case of its kind, such as a preemption whose victims all come back."""
+    """Whether the problem is a mild case, such as a preemption whose victims all come back."""
     refusal: Hidden[CreationRefusal | None] = None
-    """The API server's refusal of the object's pods, if it is about that."""
+    """The API server's refusal of the object's pods, if that is the problem; else None."""
     has_assumptions: Hidden[bool] = False
-    """Whether the rows say what admission is assumed to add to pods, as those of a rollout do."""
+    """Whether `rows` already say what admission is assumed to add to pods, such as a sidecar."""
     effects: tuple[Effect, ...] = ()
     """What happens to the Ready pods of each workload that the object's change touches."""
 
     def with_rows(self, *rows: Row) -> Self:
-        """Return it with these rows too, in the order and the number of a card."""
+        """Return a copy with `rows` added, and all rows sorted by label.
+
+        If there are too many rows for an answer, the least important are left to --details.
+        """
         return replace(self, rows=fit_rows_to_card((*self.rows, *rows), keep=[Label.PREEMPTION]))

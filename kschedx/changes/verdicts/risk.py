@@ -1,4 +1,10 @@
-"""Risk and Doubt: what a change would harm, and what is not known about it."""
+"""The types for what a change would harm (`Risk`), and for what is not known about it (`Doubt`).
+
+They answer "Is this change safe?". A risk is, for example, "Deployment shop/web would end with no
+Ready pod", and the worst risk gives the `Verdict`. Either one may have an origin (`RiskOrigin`):
+the object written by the change that causes it, at which `kschedx check` points. Fields of type
+`Hidden` are left out of JSON reports, and a `@published` method appears there as a field.
+"""
 
 from enum import Enum, StrEnum, auto
 from typing import Any, Final, Self
@@ -13,7 +19,7 @@ from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
 from kschedx.replay.simulate.effect import BARE_POD, Effect
 
 DRAIN: Final = "drain"
-"""The value of `Risk.part` for the drain of a change."""
+"""The value of `Risk.part` for a risk that was found in the simulation of a drain."""
 
 
 class Verdict(StrEnum):
@@ -34,6 +40,7 @@ class Verdict(StrEnum):
 
     @property
     def rank(self) -> int:
+        """The position in the list above, so that 0 is the worst."""
         return list(Verdict).index(self)
 
 
@@ -76,7 +83,7 @@ class RiskCode(StrEnum):
     """Something else happens that is probably not meant, such as a field that is ignored."""
 
 
-_VERDICTS: Final = {
+_VERDICT_BY_CODE: Final = {
     RiskCode.REFUSED: Verdict.REFUSED,
     RiskCode.STUCK: Verdict.STUCK,
     RiskCode.DATA_LOSS: Verdict.UNSAFE,
@@ -84,7 +91,7 @@ _VERDICTS: Final = {
     RiskCode.OUTAGE: Verdict.UNSAFE,
     RiskCode.NO_ENDPOINTS: Verdict.UNSAFE,
 }
-"""The verdicts that are worse than Caution."""
+"""The verdict for each risk that is worse than Caution. All other risks give Caution."""
 
 
 class DoubtCode(StrEnum):
@@ -115,42 +122,52 @@ class DoubtCode(StrEnum):
 
 
 class RiskTopic(Enum):
-    """What stands in the way of a written object. It tells apart the risks that have one code."""
+    """The exact problem of an object that a change writes, which is finer than a `RiskCode`.
+
+    Each topic leads to one rule of `kschedx check`. The rules are described in `findings/rules.py`.
+    """
 
     OTHER = auto()
     NOT_RENDERED = auto()
+    """A Helm chart or a kustomization has not been rendered into manifests."""
     INVALID_VALUE = auto()
     UNKNOWN_FIELD = auto()
     DROPPED_FIELD = auto()
-    """Its deploy tool is known to drop an unknown field, so that a setting is lost."""
+    """The deploy tool is known to drop an unknown field, so that a setting is lost."""
     IMMUTABLE_FIELD = auto()
     NOT_SERVED = auto()
+    """The cluster does not serve the object's API version or kind."""
     CONFLICT = auto()
+    """A server-side apply would change a field that another field manager has set."""
     POD_REFUSED = auto()
     NOT_ADMITTED = auto()
-    """Its queue of Kueue cannot admit it."""
+    """The workload's queue in Kueue cannot admit it."""
     NO_NODE = auto()
     UNUSABLE_CLAIM = auto()
     CANNOT_START = auto()
     UNFILLED_VALUE = auto()
-    """Its pods cannot start because of a value that a pipeline may still fill in."""
+    """The pods cannot start because of a value that a pipeline may still fill in."""
     DEADLOCK = auto()
     MAY_STOP = auto()
+    """A rollout gets stuck in some orders of events, or a later rollout may."""
     NEVER_ROLLS = auto()
+    """The workload can be created, but never updated."""
     ALREADY_FAILING = auto()
     PREEMPTS = auto()
     TAKES_ROOM = auto()
-    """Its pods take the room that the rollout of another workload frees."""
+    """The workload's pods take the room that the rollout of another workload frees."""
     BLOCKS_DRAIN = auto()
     NO_ENDPOINTS = auto()
     NODE_LOSS = auto()
+    """The pods would not fit elsewhere if their node failed."""
     DELETED_CLAIM = auto()
     RECREATED_CLAIM = auto()
     RESET_REPLICAS = auto()
+    """The apply lowers the replicas that an autoscaler has set."""
 
     @property
     def stops_pods(self) -> bool:
-        """Whether some pods of the workload get no place, so that later rollouts are moot."""
+        """Whether some pods of the workload are never created or scheduled."""
         unplaced = (
             RiskTopic.POD_REFUSED,
             RiskTopic.NOT_ADMITTED,
@@ -161,6 +178,7 @@ class RiskTopic(Enum):
 
     @property
     def stops_starts(self) -> bool:
+        """Whether the pods get a node, but their containers cannot start."""
         return self in (RiskTopic.CANNOT_START, RiskTopic.UNFILLED_VALUE)
 
     @property
@@ -192,10 +210,12 @@ class ChangeOutcome(StrEnum):
 
     @property
     def finding(self) -> bool:
+        """Whether the outcome is a problem: `AT_RISK` or worse."""
         return self.rank <= ChangeOutcome.AT_RISK.rank
 
     @property
     def rank(self) -> int:
+        """The position in the list above, so that 0 is the worst."""
         return list(ChangeOutcome).index(self)
 
 
@@ -208,54 +228,70 @@ class Risk(Record):
     clause: Hidden[str]
     """What happens, such as "Deployment shop/web would end with no Ready pod"."""
     cause: Hidden[str] = ""
-    """A clause on why."""
+    """A clause on why it happens; empty if the cause was not worked out."""
     is_certain: bool = True
     """False if it happens only in some orders of events, or under a condition."""
     is_unavoidable: Hidden[bool] = False
-    """Whether the change cannot be made without it, as the outage of a restarted single replica."""
+    """Whether the change always has this risk, as a restart of a single replica has an outage."""
     outcome: Hidden[ChangeOutcome | None] = None
-    """The published outcome, if it is not the usual one for the code."""
+    """The outcome that the risk gives the change; None for the usual one of its `code`."""
     effect: Hidden[Effect | None] = None
-    """The workload's line in the table, if the risk has one."""
+    """The workload's Ready pods before, during and after the change; None if not relevant.
+
+    It becomes a line in the answer's table of Ready pods.
+    """
     note: Hidden[str] = ""
-    """The end of that line, such as "down for about 5m"."""
+    """The remark at the end of that line of the table, such as "down for about 5m"."""
     weight: Hidden[tuple[int, ...]] = ()
-    """Among risks with one code, the greater weight comes first."""
+    """A sort key. Among risks with the same code, the one with the greater weight comes first."""
     rows: Hidden[tuple[Row, ...]] = ()
-    """The facts behind `cause`. A card shows those of the worst risk."""
+    """Labelled lines with the facts behind `cause`. The answer shows those of the worst risk."""
     line: Hidden[int] = 0
-    """The line of the script that causes it; 0 if no single line does."""
+    """The line of the user's script that causes the risk; 0 if no single line does."""
     topic: Hidden[RiskTopic] = RiskTopic.OTHER
     origin: Hidden[RiskOrigin | None] = None
-    """The written object that causes it, if one does."""
+    """The object written by the change that causes the risk; None if no single one does."""
     others: Hidden[tuple[ObjectName, ...]] = ()
-    """The objects that it concerns if it has no workload, such as deleted claims."""
+    """The objects that a risk without a workload concerns, such as deleted claims."""
 
     part: Hidden[Owner | str] = ""
-    """The workload of the rollout whose analysis shows it, or `DRAIN`; else empty."""
+    """The part of the change in which the risk was found.
+
+    It is the workload of a rollout, or `DRAIN`, or empty for neither.
+    """
     part_of: Hidden[str] = ""
-    """A clause on the larger deletion to which it belongs. The verdict begins with that."""
+    """A clause on the deletion of a namespace, if the risk is a part of that; else empty.
+
+    The answer then begins with this clause.
+    """
     refused: Hidden[tuple[tuple[ObjectName, str], ...]] = ()
     """The objects that the API server refuses, each with its field, if that is the risk."""
     says_is_down: Hidden[bool] = False
-    """Whether the clause of a stuck rollout says that it is left with no Ready pod."""
+    """Whether `clause` says that a stuck rollout leaves the workload with no Ready pod."""
     shared_cause: Hidden[str] = ""
     """A shorter `cause` that other workloads can share, without pod and node; may be empty."""
 
     @classmethod
     def of(cls, code: RiskCode, topic: RiskTopic, origin: RiskOrigin) -> Self:
-        """Return the risk that a written object has itself."""
+        """Return a risk that concerns the origin's own object, and has the origin's text."""
         has_pods = origin.object.kind in (*WORKLOADS_BY_NAME, BARE_POD)
-        is_own = code is RiskCode.STUCK or (has_pods and code is not RiskCode.BLOCKS_DRAIN)
-        risk = cls(code, origin.object if is_own else None, origin.headline, origin.label)
+        is_workload_at_risk = code is RiskCode.STUCK or (
+            has_pods and code is not RiskCode.BLOCKS_DRAIN
+        )
+        workload = origin.object if is_workload_at_risk else None
+        risk = cls(code, workload, origin.headline, origin.label)
         risk = replace(risk, rows=origin.rows, is_certain=not topic.is_conditional)
         return risk.caused_by(topic, origin)
 
     def caused_by(self, topic: RiskTopic, origin: RiskOrigin) -> Self:
+        """Return the risk with this topic and origin, and with its own text unchanged."""
         return replace(self, topic=topic, origin=origin)
 
     def with_origin(self, origin: RiskOrigin) -> Self:
-        """Return the risk with its origin in other words, which it shares if it did so before."""
+        """Return the risk with another origin.
+
+        If the risk has taken its text from the old origin, it takes that of the new one.
+        """
         if self.origin is None or self.clause != self.origin.headline:
             return replace(self, origin=origin)
         return replace(
@@ -267,13 +303,15 @@ class Risk(Record):
         """The verdict that this risk alone gives."""
         if self.is_unavoidable:
             return Verdict.CAUTION
-        return _VERDICTS.get(self.code, Verdict.CAUTION)
+        return _VERDICT_BY_CODE.get(self.code, Verdict.CAUTION)
 
     @published
     def objects(self) -> tuple[ObjectName, ...]:
         """The objects that it concerns. `--accept CODE=KIND/NAMESPACE/NAME` must name them all."""
-        only = self.workload or (self.origin and self.origin.object)
-        return self.others or ((only,) if only else ())
+        if self.others:
+            return self.others
+        name = self.workload or (self.origin and self.origin.object)
+        return (name,) if name else ()
 
     @published
     def message(self) -> str:
@@ -282,13 +320,16 @@ class Risk(Record):
 
     @property
     def key(self) -> tuple[RiskCode, object]:
-        """What tells this risk from the others of a change."""
-        is_one_of_many = self.code in (RiskCode.SIDE_EFFECT, RiskCode.UNDONE) or not self.workload
-        return self.code, self.message if is_one_of_many else self.workload
+        """The identity of the risk. Risks of one change with the same key are duplicates."""
+        # A workload has at most one risk with each code, except for these two codes.
+        if self.code in (RiskCode.SIDE_EFFECT, RiskCode.UNDONE) or not self.workload:
+            return self.code, self.message
+        return self.code, self.workload
 
     @property
     def order(self) -> tuple[object, ...]:
-        heaviest_first = tuple(-each for each in self.weight)
+        """The sort key that puts the worst risk first."""
+        heaviest_first = tuple(-weight for weight in self.weight)
         return (
             self.verdict.rank,
             list(RiskCode).index(self.code),
@@ -302,13 +343,14 @@ class Doubt(Record):
 
     message: str
     is_about_outcome: Hidden[bool] = True
-    """Whether it is unknown that the change completes, and not only that it is safe."""
+    """True if it is unknown whether the change completes; False if only its safety is unknown."""
     rows: Hidden[tuple[Row, ...]] = ()
-    """The facts behind it. A card shows those of the first doubt."""
+    """Labelled lines with the facts behind the doubt."""
     line: Hidden[int] = 0
+    """The line of the user's script that the doubt is about; 0 if there is no single one."""
     topic: Hidden[RiskTopic] = RiskTopic.OTHER
     origin: Hidden[RiskOrigin | None] = None
-    """The written object that it is about, if there is one."""
+    """The object written by the change that the doubt is about; None if there is no single one."""
     code: DoubtCode = DoubtCode.NOT_SIMULATED
     objects: tuple[ObjectName, ...] = ()
     """The objects that it is about; none if it is about the whole change."""
@@ -321,22 +363,23 @@ class Doubt(Record):
         *,
         is_about_outcome: bool = True,
     ) -> Self:
-        """Return the doubt about a written object."""
+        """Return a doubt that is about the origin's object, and has the origin's text."""
         return cls("", is_about_outcome, code=code, objects=(origin.object,)).with_origin(origin)
 
     def with_origin(self, origin: RiskOrigin) -> Self:
+        """Return the doubt with this origin, and with the origin's text and rows."""
         message = ": ".join(filter(None, (origin.headline, origin.label)))
         return replace(self, message=message, rows=origin.rows, origin=origin)
 
     @property
     def key(self) -> tuple[DoubtCode, object]:
-        """What tells this doubt from the others of a change."""
+        """The identity of the doubt. Doubts of one change with the same key are duplicates."""
         return self.code, self.message
 
 
 Issue = Risk | Doubt
 Obstacle = tuple[RiskTopic, RiskOrigin]
-"""What an analysis has found in the way of a written object."""
+"""A problem of an object that the change writes, before it is turned into a `Risk`."""
 
 
 def is_about_request(issue: Issue) -> bool:
@@ -345,7 +388,11 @@ def is_about_request(issue: Issue) -> bool:
 
 
 def located(issue: Issue, name: ObjectName, facts: RiskFacts | None = None) -> Issue:
-    """Give an issue an origin in its own words. A doubt then leaves the outcome as it is."""
+    """Attribute a risk or a doubt to the object `name`, by giving it an origin with its own text.
+
+    A doubt keeps an origin that it already has, and no longer counts against the change's outcome.
+    `facts` are the data from which the fixes of a risk are made.
+    """
     if isinstance(issue, Doubt):
         origin = RiskOrigin(name, issue.message, rows=issue.rows, about="safety")
         return replace(issue, is_about_outcome=False).with_origin(issue.origin or origin)
@@ -360,7 +407,7 @@ def origin_of(issue: Issue) -> RiskOrigin:
 
 
 def restated(issue: Issue, **changes: Any) -> Issue:
-    """Return a risk or a doubt whose origin has these other fields."""
+    """Return the risk or doubt with `changes` applied to the fields of its origin."""
     return issue.with_origin(replace(origin_of(issue), **changes))
 
 

@@ -1,4 +1,8 @@
-"""Groups the workloads that have the same risk, so that a card has one line for them all."""
+"""Groups the workloads that have the same risk, so that the answer has one line for them all.
+
+A risk is a harm that a change would do, such as a stuck rollout. If one full quota stops three
+Deployments, the answer explains the first, and adds "Deployments api and web have the same risk".
+"""
 
 from collections.abc import Iterable, Sequence
 from typing import Final
@@ -7,7 +11,7 @@ from kschedx.base.words import inflect, join_names
 from kschedx.changes.verdicts.risk import DRAIN, Risk, RiskCode
 from kschedx.model.cluster.names import relative_name
 
-_WITH_ONE_MEANING: Final = (
+_GROUPABLE_CODES: Final = (
     RiskCode.STUCK,
     RiskCode.OUTAGE,
     RiskCode.NO_RESTART,
@@ -16,7 +20,10 @@ _WITH_ONE_MEANING: Final = (
     RiskCode.NO_ROLLOUT,
     RiskCode.BLOCKS_DRAIN,
 )
-"""The codes that mean the same for any workload. Two side effects, say, may share nothing."""
+"""The risk codes that mean the same for any workload, so that their risks can be grouped.
+
+Two risks with the code SIDE_EFFECT, for example, may have nothing in common.
+"""
 
 
 def is_same_risk(risk: Risk, other: Risk) -> bool:
@@ -24,23 +31,26 @@ def is_same_risk(risk: Risk, other: Risk) -> bool:
 
     Of many risks only the worst are explained, so `other` may have no cause.
     """
-    if risk.code not in _WITH_ONE_MEANING or DRAIN in (risk.part, other.part):
+    # A stuck drain has the same code as a stuck rollout, but is a different problem.
+    if risk.code not in _GROUPABLE_CODES or DRAIN in (risk.part, other.part):
         return False
     if risk.workload is None or other.workload is None:
         return False
+    # `shared_cause` is the cause without the names of pods and nodes.
     if other.cause and (risk.shared_cause or risk.cause) != (other.shared_cause or other.cause):
         return False
-    return _traits(risk) == _traits(other)
+    return _comparison_key(risk) == _comparison_key(other)
 
 
-def _traits(risk: Risk) -> tuple[object, ...]:
+def _comparison_key(risk: Risk) -> tuple[object, ...]:
+    """Return the values that must be equal for two risks to count as the same."""
     # The note of an outage says how deep and how long it is.
     extent = risk.note if risk.code is RiskCode.OUTAGE else ""
     return risk.code, risk.is_certain, risk.outcome, extent
 
 
 def grouped_risks(risks: Iterable[Risk]) -> list[list[Risk]]:
-    """Return the risks in their order, each in the group of the first one that is the same."""
+    """Group the risks by `is_same_risk`. The groups and their members keep the order of `risks`."""
     groups: list[list[Risk]] = []
     for risk in risks:
         for group in groups:
@@ -61,10 +71,15 @@ def shared_clause(group: Sequence[Risk]) -> str:
 
 
 def names_beside(named: Risk, others: Sequence[Risk]) -> str:
-    """Name the workloads of `others`, without the namespace that `named` has given already."""
+    """Name the workloads of `others`, such as "Deployments api and web".
+
+    `named` is a risk whose workload the answer has named already. Its namespace is left out.
+    """
     namespace = named.workload.namespace if named.workload else ""
     workloads = [risk.workload for risk in others if risk.workload]
-    names = [relative_name(f"{each.namespace}/{each.name}", namespace) for each in workloads]
+    names = [
+        relative_name(f"{workload.namespace}/{workload.name}", namespace) for workload in workloads
+    ]
     kinds = [workload.kind for workload in workloads]
     if len(set(kinds)) == 1:
         return f"{inflect(len(names), kinds[0], f'{kinds[0]}s')} {join_names(names)}"

@@ -1,4 +1,9 @@
-"""The result types that appear in the report of a simulated drain or node upgrade."""
+"""The result types that appear in the report of a simulated drain or node upgrade.
+
+They answer "will this drain finish, and which workloads lose pods?". A `DrainRun` is the result for
+one order of events. Its docstrings, and those of its parts, are published in the JSON schema. A
+field of type `Hidden` is left out of the JSON, and a `@published` method appears there as a field.
+"""
 
 from enum import StrEnum
 from typing import Self
@@ -33,6 +38,7 @@ class DrainOutcome(StrEnum):
 
     @property
     def finding(self) -> bool:
+        """Whether the outcome is a problem: the drain gets stuck, or may get stuck."""
         return self in (DrainOutcome.STUCK, DrainOutcome.AT_RISK)
 
 
@@ -127,7 +133,7 @@ class DrainRun(Record):
     outcome: DrainOutcome
     end_state: Hidden[DrainEndState]
     preemption: Hidden[Outcome]
-    """An outcome with all preemptions that the drain causes, whichever workload preempts."""
+    """All preemptions that the drain causes, whichever workload preempts, as one `Outcome`."""
     stopped_at: str
     """The first node that could not be drained; empty if the run completes."""
     nodes: tuple[DrainedNodeRun, ...]
@@ -157,7 +163,7 @@ class DrainRun(Record):
         A workload is affected if one of its pods left a drained node, could not leave it, or was
         preempted.
         """
-        return tuple(map(_readiness, self.end_state.workloads))
+        return tuple(map(_readiness_from_outcome, self.end_state.workloads))
 
     @published
     def workload_outcomes(self) -> tuple[Outcome, ...]:
@@ -171,10 +177,12 @@ class DrainRun(Record):
 
     @property
     def losing(self) -> tuple[WorkloadReadiness, ...]:
+        """The workloads that end with fewer Ready pods, although their controller is simulated."""
         return tuple(w for w in self.workloads if w.after < w.before and w.recreated)
 
     @property
     def unknown(self) -> tuple[WorkloadReadiness, ...]:
+        """The workloads that lose Ready pods, and for which replacements are not simulated."""
         return tuple(w for w in self.workloads if w.after < w.before and not w.recreated)
 
     @published
@@ -182,15 +190,21 @@ class DrainRun(Record):
         """The reason why the drain stops; empty if it completes."""
         if not self.blocked:
             return ""
-        first = next((b for b in self.blocked if b.node == self.stopped_at), self.blocked[0])
-        alike = [b.pod for b in self.blocked if (b.node, b.message) == (first.node, first.message)]
-        verb = inflect(len(alike), "stays", "stay")
-        return f"{join_names(alike)} {verb}: {first.message}"
+        on_stuck_node = (blocked for blocked in self.blocked if blocked.node == self.stopped_at)
+        first = next(on_stuck_node, self.blocked[0])
+        pods_with_same_reason = [
+            blocked.pod
+            for blocked in self.blocked
+            if blocked.node == first.node and blocked.message == first.message
+        ]
+        verb = inflect(len(pods_with_same_reason), "stays", "stay")
+        return f"{join_names(pods_with_same_reason)} {verb}: {first.message}"
 
 
-def _readiness(outcome: Outcome) -> WorkloadReadiness:
-    name = outcome.workload
-    stop = outcome.stop
+def _readiness_from_outcome(outcome: Outcome) -> WorkloadReadiness:
+    """Convert the simulator's outcome for one workload into the form that the report shows."""
+    workload = outcome.workload
+    stop = outcome.stop  # what keeps the workload from getting all its pods, if anything does
     reason = ""
     is_refused = stop is not None and stop.code is StopCode.REFUSED
     if stop is not None and outcome.pending:
@@ -198,9 +212,9 @@ def _readiness(outcome: Outcome) -> WorkloadReadiness:
     elif stop is not None and is_refused:
         reason = f"its new pods are refused: {stop.reason}"
     elif outcome.ready_after < outcome.ready_before:
-        reason = "nothing recreates it" if name.kind == BARE_POD else "its pods are not Ready"
+        reason = "nothing recreates it" if workload.kind == BARE_POD else "its pods are not Ready"
     return WorkloadReadiness(
-        str(name),
+        str(workload),
         outcome.ready_before,
         outcome.lowest_ready,
         outcome.ready_after,
@@ -208,28 +222,29 @@ def _readiness(outcome: Outcome) -> WorkloadReadiness:
         outcome.not_checked or reason,
         not outcome.not_checked,
         is_refused,
-        name.kind,
-        f"{name.namespace}/{name.name}",
+        workload.kind,
+        f"{workload.namespace}/{workload.name}",
     )
 
 
 class DrainSummary(Summary):
-    """The summary of a drain or a node upgrade."""
+    """The sentences that explain a drain or a node upgrade to the user."""
 
     place: str = ""
-    """The workload at which it gets stuck, if the verdict has room for it; else empty."""
+    """The workload at which the drain gets stuck; empty if the opening sentence omits it."""
     is_conditional: bool = False
     """Whether `cause` is a condition, which begins with "if"."""
     is_certain: bool = True
-    """False if a node only may be removed by force."""
+    """False if it is possible, but not certain, that an upgrade removes a node by force."""
     pending: LivePod | None = None
-    """The Pending pod that the summary explains."""
+    """The Pending pod that the summary explains; None if the summary is not about one."""
 
     @classmethod
     def of(cls, summary: Summary) -> Self:
+        """Return a general `Summary` as that of a drain, with defaults for the added fields."""
         return cls(summary.cause, summary.rows, summary.outlook, summary.symptom)
 
     @property
     def ending(self) -> str:
-        """The cause as it follows words such as "gets stuck"."""
+        """`cause` with a leading colon or space, to be appended to words such as "gets stuck"."""
         return f" {self.cause}" if self.is_conditional else f": {self.cause}"

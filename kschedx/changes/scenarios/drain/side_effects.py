@@ -1,4 +1,10 @@
-"""The rows on what else a drain does, and on what its simulation cannot know."""
+"""The side effects of a drain, and the doubts that its simulation cannot settle.
+
+A user who asks "will `kubectl drain node-1` finish?" also needs to know what a plain yes or no
+leaves out. For example, a pod that tolerates the taint `node.kubernetes.io/unschedulable` can be
+replaced on the very node that is being drained. Each such fact becomes a `Row`: one labelled line
+of the answer, such as "Harm: ..." or "Unsure: ...".
+"""
 
 from collections.abc import Iterator
 
@@ -19,118 +25,201 @@ from kschedx.replay.simulate.live_pod import LivePod
 
 
 def left_behind(simulated: SimulatedMaintenance) -> Iterator[Row]:
-    """Yield the harm of pods that are still on a drained node, or on it again."""
+    """Yield a Harm row for pods that return to a drained node, and one for pods that stay."""
     world = simulated.world
     if returning := _returning_pods(simulated):
         verb = inflect(
             len(returning), "tolerates the cordon and lands", "tolerate the cordon and land"
         )
         yield Row(Label.HARM, f"{name_pods(returning, world)} {verb} on a cordoned node")
-    if abandoned := [live for node in simulated.drained for live in node.abandoned]:
+    # With --skip-wait-for-delete-timeout, kubectl does not wait until these pods are gone.
+    abandoned = [live for node in simulated.drained for live in node.abandoned]
+    if abandoned:
         yield Row(Label.HARM, f"{name_pods(abandoned, world)} may still run after the drain")
 
 
 def _returning_pods(simulated: SimulatedMaintenance) -> list[LivePod]:
-    """Return the new pods that get a cordoned node, unless that is what stops the drain."""
-    if any(each.why is BlockReason.COMES_BACK for each in simulated.blocked):
+    """Return the new pods that get a cordoned node; none if such a pod is what stops the drain."""
+    if _is_blocked_by_returning_pod(simulated):
         return []
     cordoned: set[str] = set()
-    steps = list(simulated.steps)
-    pods = []
-    for number, event in enumerate(simulated.world.events):
-        while steps and steps[0].events <= number:
-            step = steps.pop(0)
+    later_steps = list(simulated.steps)
+    bound_pods = []
+    for position, event in enumerate(simulated.world.events):
+        # A step's `events` is the number of pod events that happened before the step.
+        while later_steps and later_steps[0].events <= position:
+            step = later_steps.pop(0)
             if step.action == "cordoned":
                 cordoned.add(step.node)
             elif step.action in ("uncordoned", "removed"):
                 cordoned.discard(step.node)
         if event.code == "bound" and event.node in cordoned and not is_one_per_node(event.pod.pod):
-            pods.append(event.pod)
-    # A script may have uncordoned the node meanwhile.
-    return [live for live in pods if is_tolerated(UNSCHEDULABLE, live.pod.spec.tolerations)]
+            bound_pods.append(event.pod)
+    # A pod without the toleration got its node because the user's script has uncordoned it.
+    return [live for live in bound_pods if _tolerates_cordon(live)]
+
+
+def _is_blocked_by_returning_pod(simulated: SimulatedMaintenance) -> bool:
+    return any(blocked.why is BlockReason.COMES_BACK for blocked in simulated.blocked)
+
+
+def _tolerates_cordon(live: LivePod) -> bool:
+    return is_tolerated(UNSCHEDULABLE, live.pod.spec.tolerations)
 
 
 def operator_rows(simulated: SimulatedMaintenance) -> Iterator[Row]:
-    """Yield what operators do or may do, and what is assumed of those that are not known."""
-    world = simulated.world
-    operators = simulated.operators
+    """Yield what operators do or may do in a drain, and what is assumed of unknown operators."""
     if doubt := describe_who_may_unblock(simulated):
         yield Row(Label.UNSURE, doubt)
-    acts = dict.fromkeys(e.facts["sentence"] for e in world.events if e.code == "operator")
-    for act in list(acts)[:1]:
-        more = f", and {format_count(len(acts) - 1, 'more such step')}" if len(acts) > 1 else ""
-        even = "even this attempt has an effect: " if simulated.stopped_at else ""
-        yield Row(Label.NOTE, f"{even}{act}{more}")
-    deleted = {event.workload: event.pod for event in world.events if event.code == "deleted"}
-    if unknown := sorted(str(o) for o, live in deleted.items() if operators.is_unknown(live)):
-        same = "recreates pods with the same names and claims"
-        yield assumption_row(f"the operator of {join_few_names(unknown)} {same}")
+    if note := _describe_operator_actions(simulated):
+        yield Row(Label.NOTE, note)
+    if workloads := _workloads_of_unknown_operators(simulated):
+        yield assumption_row(
+            f"the operator of {join_few_names(workloads)} "
+            "recreates pods with the same names and claims"
+        )
+
+
+def _describe_operator_actions(simulated: SimulatedMaintenance) -> str:
+    """Name the first action of an operator, and count the others; empty if no operator acts."""
+    events = simulated.world.events
+    sentences = (event.facts["sentence"] for event in events if event.code == "operator")
+    actions = list(dict.fromkeys(sentences))
+    if not actions:
+        return ""
+    text = str(actions[0])
+    if len(actions) > 1:
+        text += f", and {format_count(len(actions) - 1, 'more such step')}"
+    if simulated.stopped_at:
+        text = f"even this attempt has an effect: {text}"
+    return text
+
+
+def _workloads_of_unknown_operators(simulated: SimulatedMaintenance) -> list[str]:
+    """Return the sorted names of the workloads that lose a pod and have an unknown operator."""
+    last_deleted_pod = {
+        event.workload: event.pod for event in simulated.world.events if event.code == "deleted"
+    }
+    return sorted(
+        str(workload)
+        for workload, live in last_deleted_pod.items()
+        if simulated.operators.is_unknown(live)
+    )
 
 
 def describe_who_may_unblock(simulated: SimulatedMaintenance) -> str:
-    """Return a clause on who may still let the blocked pods go; empty if nobody may."""
+    """Return a clause on who may still let a drain's blocked pods go; empty if nobody may."""
+    blocked_pods = simulated.blocked
+    if not blocked_pods:
+        return ""
     operators = simulated.operators
-    for first in simulated.blocked[:1]:
-        for clause in filter(None, (operators.may_lift(key, first.pod) for key in first.budgets)):
+    first_blocked = blocked_pods[0]
+    for budget_key in first_blocked.budgets:
+        if clause := operators.may_lift(budget_key, first_blocked.pod):
             return clause
-    pods = (each.pod for each in simulated.blocked if each.budgets)
-    unknown = (live for live in pods if operators.managed_of(live) is None)
-    owners = filter(None, map(simulated.world.store.workload_of, unknown))
-    names = join_few_names(sorted({str(o) for o in owners if o.kind not in WORKLOADS_BY_NAME}))
-    may_act = "is not simulated, and may move its pods or change its budget"
-    return f"the operator of {names} {may_act}" if names else ""
+
+    # A workload of a custom kind has an operator, even if its reaction to drains is not known.
+    custom_owners: set[str] = set()
+    for blocked in blocked_pods:
+        if not blocked.budgets or operators.managed_of(blocked.pod) is not None:
+            continue
+        owner = simulated.world.store.workload_of(blocked.pod)
+        if owner and owner.kind not in WORKLOADS_BY_NAME:
+            custom_owners.add(str(owner))
+    if not custom_owners:
+        return ""
+    names = join_few_names(sorted(custom_owners))
+    return f"the operator of {names} is not simulated, and may move its pods or change its budget"
 
 
 def doubts_of_any_drain(simulated: SimulatedMaintenance, run: DrainRun) -> Iterator[Row]:
-    """Yield how a real kubectl or service may fail although the simulated one does not."""
+    """Yield how a real kubectl or upgrade service may fail although the simulated one does not.
+
+    `run` is the report that was made from `simulated`.
+    """
     world = simulated.world
     plan = simulated.maintenance
-    if world.server.minor < 34 and any(each.kind == KRUISE_DAEMON_SET for each in run.unknown):
-        old = "a kubectl older than 1.34 may need --force for the pods of OpenKruise's DaemonSet"
-        yield Row(Label.UNSURE, old)
-    if any(each.why is BlockReason.COMES_BACK for each in simulated.blocked):
+    if world.server.minor < 34 and any(w.kind == KRUISE_DAEMON_SET for w in run.unknown):
+        yield Row(
+            Label.UNSURE,
+            "a kubectl older than 1.34 may need --force for the pods of OpenKruise's DaemonSet",
+        )
+
+    is_upgrade = plan.replacement is not None
+    if not is_upgrade or _is_blocked_by_returning_pod(simulated):
         return
-    tolerant = [
-        event.pod
-        for event in (world.events if plan.options.until_empty else ())
-        if event.code == "deleted" and event.pod.owner is not None
-        if is_tolerated(UNSCHEDULABLE, event.pod.pod.spec.tolerations)
-        if not is_one_per_node(event.pod.pod) and not event.pod.terminal
-    ]
-    if plan.replacement is not None and (pods := _returning_pods(simulated) or tolerant):
-        returns = f"{name_pods(pods, world)}, which the cordon does not keep out"
-        yield Row(Label.UNSURE, f"a real upgrade may fail because of {returns}")
+    pods = _returning_pods(simulated)
+    if not pods and plan.options.until_empty:
+        # This service, like EKS, fails if a new pod lands on the drained node. That has not
+        # happened in the simulation, but the real scheduler may choose another node.
+        pods = _deleted_pods_that_could_return(simulated)
+    if pods:
+        yield Row(
+            Label.UNSURE,
+            f"a real upgrade may fail because of {name_pods(pods, world)}, "
+            "which the cordon does not keep out",
+        )
+
+
+def _deleted_pods_that_could_return(simulated: SimulatedMaintenance) -> list[LivePod]:
+    """Return the deleted pods whose replacements tolerate the cordon, except DaemonSet pods."""
+    pods = []
+    for event in simulated.world.events:
+        live = event.pod
+        if event.code != "deleted" or live.owner is None or not _tolerates_cordon(live):
+            continue
+        if not is_one_per_node(live.pod) and not live.terminal:
+            pods.append(live)
+    return pods
 
 
 def doubts_of_complete_drain(simulated: SimulatedMaintenance, run: DrainRun) -> Iterator[Row]:
-    """Yield what a drain that completes rests on."""
-    losing = {each.workload for each in run.losing}
-    yield from ailing_rows(set(map(str, ailing_workloads(simulated.world))) - losing)
+    """Yield the uncertain conditions on which the success of a simulated drain depends."""
+    # An "ailing" workload has failing pods before the drain, yet its new pods become Ready in the
+    # simulation.
+    ailing = set(map(str, ailing_workloads(simulated.world)))
+    losing_pods = {readiness.workload for readiness in run.losing}
+    yield from ailing_rows(ailing - losing_pods)
     if budget := next(_bypassed_budgets(simulated), ""):
-        blocks = f"PodDisruptionBudget {budget} would block it"
-        yield Row(Label.UNSURE, f"{blocks} if its pod were running, and not in phase Pending")
-    if pods := _pods_needing_their_zone(simulated):
-        tied = (
-            f"{name_pods(pods, simulated.world)} cannot take {inflect(len(pods), 'its', 'their')}"
+        yield Row(
+            Label.UNSURE,
+            f"PodDisruptionBudget {budget} would block it "
+            "if its pod were running, and not in phase Pending",
         )
-        yield Row(Label.UNSURE, f"a surge node may come in another zone, where {tied} volume")
+    if pods := _pods_needing_their_zone(simulated):
+        names = name_pods(pods, simulated.world)
+        yield Row(
+            Label.UNSURE,
+            f"a surge node may come in another zone, where {names} "
+            f"cannot take {inflect(len(pods), 'its', 'their')} volume",
+        )
 
 
 def _bypassed_budgets(simulated: SimulatedMaintenance) -> Iterator[str]:
-    """Yield the budgets that allow no eviction, and that a pod leaves as it never starts."""
+    """Yield the keys of budgets that allow no eviction, but whose pod was evicted while Pending.
+
+    The API server does not consult any budget before it evicts a pod in phase Pending.
+    """
     world = simulated.world
     evicted = (event.pod for event in world.events if event.facts.get("why") == "evicted")
-    for live in (live for live in evicted if is_in_phase_pending(world, live)):
-        yield from (key for key in world.budgets.of(live.pod) if simulated.never_allows(key, live))
+    for live in evicted:
+        if not is_in_phase_pending(world, live):
+            continue
+        for budget_key in world.budgets.of(live.pod):
+            if simulated.never_allows(budget_key, live):
+                yield budget_key
 
 
 def _pods_needing_their_zone(simulated: SimulatedMaintenance) -> list[LivePod]:
     """Return the evicted pods with zonal volumes, if a surge node may come in any zone."""
     plan = simulated.maintenance
     nodes = simulated.world.initial.cluster.nodes
-    how = plan.replacement
-    by_hand = not plan.options.timeout_seconds
-    if how is None or not how.surge or not (how.any_zone or by_hand):
+    strategy = plan.replacement
+    if strategy is None or not strategy.surge:
+        return []
+    # An upgrade without a timeout is taken to be manual, so no service picks the zone.
+    is_manual = not plan.options.timeout_seconds
+    if not (strategy.any_zone or is_manual):
         return []
     zones = {nodes[name].labels.get(ZONE) for name in plan.nodes}
     return zonal_pods(simulated) if len(zones) > 1 else []

@@ -1,4 +1,9 @@
-"""The summary of a simulated drain or node upgrade: its cause, its harm, and how it ends."""
+"""Puts the result of a simulated drain or node upgrade into words for the user.
+
+The result is a `DrainSummary` with three parts. The cause says why the drain gets stuck, such as a
+PodDisruptionBudget that allows no eviction. The rows are labelled lines with further facts, such as
+"Harm: ...". The outlook says how the drain ends, such as "The drain waits forever."
+"""
 
 from collections.abc import Iterator
 from typing import Final
@@ -28,244 +33,303 @@ from kschedx.replay.simulate.effect import BARE_POD, Effect, worse_than
 from kschedx.replay.simulate.outcome import DrainEndState
 
 _MAX_BUDGETS: Final = 8
-"""Maximum number of further blocking budgets that are named. Each needs a change by its owner."""
+"""Maximum number of budgets that are named besides the one that blocks the drain first.
+
+It is generous, because each budget needs a change by its owner.
+"""
 
 
 class DrainSummarizer(Record, dict=True):
-    """Summarizes the worst of a drain's simulations."""
+    """Summarizes a drain that was simulated in several orders of events, from the worst run."""
 
     simulated: SimulatedMaintenance
+    """The worst run."""
     run: DrainRun
+    """The report that was made from `simulated`."""
     outcome: DrainOutcome
-    """The verdict over all orders of events."""
+    """The outcome over all orders of events, which can differ from `run.outcome`."""
     end_state: DrainEndState
-    """The harm of `run`, and what the drain does beyond the node where it stops."""
+    """The harm that `run` does, plus the harm on later nodes if a stuck drain were unblocked."""
     effects: tuple[Effect, ...]
-    """The effects up to that node, over all orders of events."""
+    """The effects on workloads until the drain ends or gets stuck, over all orders of events."""
     blockers: Blockers | None = None
     """What stops the drain; None if nothing does."""
 
     def summary(self) -> DrainSummary:
+        """Return the explanation of the outcome, followed by the rows on harm and doubts."""
         simulated = self.simulated
         run = self.run
         if self.outcome is DrainOutcome.NOT_CHECKED:
             summary = self.not_checked()
         elif self.blockers and self.outcome.finding:
-            summary = self._stuck(self.blockers)
+            summary = self._explain_stuck_drain(self.blockers)
         elif self.outcome is DrainOutcome.BY_FORCE:
-            summary = self._by_force()
+            summary = self._explain_forced_upgrade()
         else:
-            summary = DrainSummary(outlook=" ".join(self._progress()))
+            summary = DrainSummary(outlook=" ".join(self._describe_completion()))
         return summary.with_rows(
-            *preemption_rows(run.preemption, self._words),
-            *self._usual_harm(),
+            *preemption_rows(run.preemption, self._naming),
+            *self._harm_rows(),
             *self._further_rows(),
             *side_effects.operator_rows(simulated),
             *side_effects.doubts_of_any_drain(simulated, run),
         )
 
     @cached_property
-    def _words(self) -> Naming:
+    def _naming(self) -> Naming:
+        """The context for naming objects. No namespace is implied, so names include theirs."""
         return Naming(self.simulated.world.initial.cluster, "")
 
     @property
     def _noun(self) -> str:
         return "drain" if self.simulated.maintenance.replacement is None else "upgrade"
 
-    # Outcomes
+    # One summary for each outcome
 
     def not_checked(self) -> DrainSummary:
+        """Explain why the outcome of the drain is not known."""
         simulated = self.simulated
         world = self.simulated.world
         if not world.settled:
             return DrainSummary.of(ENDLESS)
-        unseen = unseen_pods(world.snapshot)
-        if unseen and (simulated.may_have_no_blocker or not simulated.stopped_at):
-            return DrainSummary(unseen, (SAVE_ALL_PODS,))
+        missing_pods_clause = unseen_pods(world.snapshot)
+        if missing_pods_clause and (simulated.may_have_no_blocker or not simulated.stopped_at):
+            return DrainSummary(missing_pods_clause, (SAVE_ALL_PODS,))
         if simulated.stopped_at:
-            budget = f"PodDisruptionBudget {simulated.blocked[0].budgets[0]}"
-            keeps = (
-                f"until they are Ready, it keeps {staying_pods(simulated)} on {self.run.stopped_at}"
+            # The drain stops only because a budget waits for pods that kschedx cannot simulate.
+            budget_key = simulated.blocked[0].budgets[0]
+            why = Row(
+                Label.WHY,
+                f"until they are Ready, it keeps {staying_pods(simulated)} "
+                f"on {self.run.stopped_at}",
             )
             return DrainSummary(
-                f"{budget} waits for pods that are not simulated", (Row(Label.WHY, keeps),)
+                f"PodDisruptionBudget {budget_key} waits for pods that are not simulated", (why,)
             )
         if world.not_checked:
             return DrainSummary.of(undecided_summary(world))
-        return self._with_open_question()
+        return self._explain_doubtful_completion()
 
-    def _with_open_question(self) -> DrainSummary:
+    def _explain_doubtful_completion(self) -> DrainSummary:
         """Explain a drain that completes in the simulation, but only under an assumption."""
         if self.run.outcome is not DrainOutcome.COMPLETES:
+            # Objects that could stop the real drain, such as budgets, are missing from the input.
             outlook = f"Nothing else stops the {self._noun}."
-            first = self.simulated.doubts[0]
-            return DrainSummary(first.message, first.rows, outlook)
+            doubt = self.simulated.doubts[0]
+            return DrainSummary(doubt.message, doubt.rows, outlook)
         if names := join_few_names(self.simulated.needing_recovery(self.run.losing)):
-            doubt = "it evicts pods that are not Ready now, and nothing shows that they recover"
-            outlook = f"Nothing stops the {self._noun} itself."
-            return DrainSummary(
-                f"{names} may lose Ready pods", (Row(Label.UNSURE, doubt),), outlook
+            unsure = Row(
+                Label.UNSURE,
+                "it evicts pods that are not Ready now, and nothing shows that they recover",
             )
+            outlook = f"Nothing stops the {self._noun} itself."
+            return DrainSummary(f"{names} may lose Ready pods", (unsure,), outlook)
+        # The only reason that remains is an admission webhook for evictions.
         webhooks, pods = webhook_names(self.simulated.world)
-        asked = Row(Label.WHY, f"the API server asks before it evicts {pods}")
+        why = Row(Label.WHY, f"the API server asks before it evicts {pods}")
         outlook = f"Nothing else stops the {self._noun}."
-        return DrainSummary(f"{webhooks} may refuse evictions", (asked,), outlook)
+        return DrainSummary(f"{webhooks} may refuse evictions", (why,), outlook)
 
-    def _progress(self) -> Iterator[str]:
+    def _describe_completion(self) -> Iterator[str]:
+        """Yield the sentences on a drain that completes: what it evicts, and what delays it."""
         run = self.run
-        moved = sum(node.left for node in run.nodes)
-        evicts = f"It evicts {format_count(moved, 'pod')}"
-        if moved and any(each.is_short for each in self.effects):
-            yield f"{evicts}."
-        elif moved:
-            yield f"{evicts}, and no workload ends with fewer Ready pods."
+        evicted_count = sum(node.left for node in run.nodes)
+        pods = format_count(evicted_count, "pod")
+        if evicted_count and any(effect.is_short for effect in self.effects):
+            yield f"It evicts {pods}."
+        elif evicted_count:
+            yield f"It evicts {pods}, and no workload ends with fewer Ready pods."
         elif not any(node.abandoned for node in self.simulated.drained):
             yield "There is no pod to evict."
 
-        if budgets := [each.budget for each in run.budgets]:
+        if budgets := [use.budget for use in run.budgets]:
             names = noun_and_names("PodDisruptionBudget", budgets)
             yield f"{names} only {inflect(len(budgets), 'delays', 'delay')} it."
 
-    def _stuck(self, blockers: Blockers) -> DrainSummary:
+    def _explain_stuck_drain(self, blockers: Blockers) -> DrainSummary:
+        """Explain a drain that gets stuck, or may get stuck."""
         stuck = blockers.stuck
-        further = blockers.with_options
-        if blockers.has_budget_behind_options:  # anybody can add an option, so the budget decides
-            summary = blocked_summary(further, certain=True)
-            options = (f"the command also needs {text}" for text in needed_options(stuck))
-            summary = summary.with_rows(*(Row(Label.THEN, text) for text in options))
+        if blockers.has_budget_behind_options:
+            # An option such as --force is easy to add, so the budget is reported as the cause.
+            summary = blocked_summary(blockers.with_options, certain=True)
+            option_rows = [
+                Row(Label.THEN, f"the command also needs {option}")
+                for option in needed_options(stuck)
+            ]
+            summary = summary.with_rows(*option_rows)
         else:
             summary = blocked_summary(stuck, certain=self.outcome is DrainOutcome.STUCK)
-        outlook = [self._ending()]
+        outlook = [self._describe_ending()]
         if blockers.unblocked is not None:
             outlook.append(f"Nothing else blocks the {len(stuck.maintenance.nodes)} nodes.")
-        elif self._all_come_back:
+        elif self._all_evicted_pods_find_nodes:
             outlook.append("The pods that it does evict all find a node.")
-        return replace(summary, outlook=" ".join(outlook)).with_rows(*self._other_budgets(blockers))
+        return replace(summary, outlook=" ".join(outlook)).with_rows(
+            *self._other_budget_rows(blockers)
+        )
 
     @property
-    def _all_come_back(self) -> bool:
+    def _all_evicted_pods_find_nodes(self) -> bool:
         """Whether the drain evicts pods, and each is known to be replaced on some node."""
-        run = self.run
-        outcomes = self.end_state.workloads
-        if (
-            any(e.is_short for e in self.effects)
-            or run.preempted
-            or not any(node.left for node in run.nodes)
-        ):
+        if any(effect.is_short for effect in self.effects) or self.run.preempted:
             return False
-        return not any(e.pending or e.not_checked or e.workload.kind == BARE_POD for e in outcomes)
+        if not any(node.left for node in self.run.nodes):
+            return False
+        return not any(
+            outcome.pending or outcome.not_checked or outcome.workload.kind == BARE_POD
+            for outcome in self.end_state.workloads
+        )
 
-    def _ending(self) -> str:
+    def _describe_ending(self) -> str:
+        """Return a sentence on what the stuck command does in the end: refuse, wait or give up."""
         simulated = self.simulated
         plan = self.simulated.maintenance
-        node = next(each for each in simulated.drained if not each.drained)
-        at = f" at {node.node}" if plan.nodes[1:] else ""
-        seconds = plan.options.timeout_seconds
-        if node.ending == "refused":
-            return f"As it is, the command evicts nothing from {node.node}, and leaves it cordoned."
-        if node.ending == "waits":
-            is_leaving = any(each.pod.terminating for each in simulated.blocked)
-            how = (
-                "until that changes"
-                if is_leaving or side_effects.describe_who_may_unblock(simulated)
-                else "forever"
+        stuck_node = next(node for node in simulated.drained if not node.drained)
+        at_node = f" at {stuck_node.node}" if len(plan.nodes) > 1 else ""
+        timeout = plan.options.timeout_seconds
+        if stuck_node.ending == "refused":
+            return (
+                f"As it is, the command evicts nothing from {stuck_node.node}, "
+                "and leaves it cordoned."
             )
-            return f"The {self._noun} waits{at} {how}."
-        has_time_limit = plan.replacement is not None and seconds
-        if simulated.blocked[0].why is BlockReason.SEVERAL_BUDGETS and not has_time_limit:
-            return f"The {self._noun} fails{at}, and does not try again."
-        return f"After {format_duration(seconds)}, the {self._noun} gives up{at}."
+        if stuck_node.ending == "waits":
+            has_terminating_pod = any(blocked.pod.terminating for blocked in simulated.blocked)
+            if has_terminating_pod or side_effects.describe_who_may_unblock(simulated):
+                return f"The {self._noun} waits{at_node} until that changes."
+            return f"The {self._noun} waits{at_node} forever."
+        # The eviction of a pod with several budgets gives an error that kubectl does not retry.
+        is_upgrade_with_timeout = plan.replacement is not None and timeout
+        if simulated.blocked[0].why is BlockReason.SEVERAL_BUDGETS and not is_upgrade_with_timeout:
+            return f"The {self._noun} fails{at_node}, and does not try again."
+        return f"After {format_duration(timeout)}, the {self._noun} gives up{at_node}."
 
-    def _other_budgets(self, blockers: Blockers) -> Iterator[Row]:
-        """Yield the blocking budgets that the verdict does not name."""
-        named = {
-            k
-            for run in (blockers.stuck, blockers.with_options)
-            for b in run.blocked[:1]
-            for k in b.budgets
-        }
-        if others := sorted(blockers.pods.keys() - named):
-            names = others[:_MAX_BUDGETS]
-            if rest := others[_MAX_BUDGETS:]:
-                names.append(f"{len(rest)} more")
-            noun = inflect(len(others), "PodDisruptionBudget", "PodDisruptionBudgets")
-            verb = inflect(len(others), "blocks", "block")
-            yield Row(Label.THEN, f"{noun} {join_all(names)} also {verb} the {self._noun}")
+    def _other_budget_rows(self, blockers: Blockers) -> Iterator[Row]:
+        """Yield a row on the blocking budgets other than those of the first blocked pod."""
+        already_named: set[str] = set()
+        for simulated in (blockers.stuck, blockers.with_options):
+            if simulated.blocked:
+                already_named.update(simulated.blocked[0].budgets)
+        other_budgets = sorted(blockers.pods.keys() - already_named)
+        if not other_budgets:
+            return
+        names = other_budgets[:_MAX_BUDGETS]
+        if len(other_budgets) > _MAX_BUDGETS:
+            names.append(f"{len(other_budgets) - _MAX_BUDGETS} more")
+        noun = inflect(len(other_budgets), "PodDisruptionBudget", "PodDisruptionBudgets")
+        verb = inflect(len(other_budgets), "blocks", "block")
+        yield Row(Label.THEN, f"{noun} {join_all(names)} also {verb} the {self._noun}")
 
-    def _by_force(self) -> DrainSummary:
+    def _explain_forced_upgrade(self) -> DrainSummary:
+        """Explain an upgrade that completes only by removing nodes that it could not drain."""
         simulated = self.simulated
         plan = self.simulated.maintenance
         blockers = self.blockers
-        left = [each.node for each in self.run.nodes if not each.drained]
-        is_unsure = all(
-            (node.out_of_time and plan.timing.stop_seconds is None)
-            or any(simulated.operators.may_lift(key, each.pod) for key in each.budgets)
-            for node in simulated.drained
-            for each in node.blocked
-        )
+        undrained = [node.node for node in self.run.nodes if not node.drained]
+        is_unsure = self._may_drain_without_force()
         stuck = blocked_summary(blockers.stuck if blockers else simulated)
-        gets = "may get stuck" if is_unsure else "gets stuck"
-        why = Row(Label.WHY, f"the drain of {left[0]} {gets}{stuck.ending}")
-        nodes = left[0] if len(left) == 1 else f"{len(left)} nodes"
-        forced = f"{nodes} {'may' if is_unsure else 'would'} be removed by force"
+        verb = "may get stuck" if is_unsure else "gets stuck"
+        why = Row(Label.WHY, f"the drain of {undrained[0]} {verb}{stuck.ending}")
+        nodes = undrained[0] if len(undrained) == 1 else f"{len(undrained)} nodes"
+        cause = f"{nodes} {'may' if is_unsure else 'would'} be removed by force"
 
-        rows = (row.as_detail() if stuck.pending else row for row in stuck.rows)
+        # The rows that explain a Pending pod are shown only with --details.
+        rows = [why, *(row.as_detail() if stuck.pending else row for row in stuck.rows)]
+        if blockers:
+            rows += self._other_budget_rows(blockers)
         timeout = format_duration(plan.options.timeout_seconds)
         return DrainSummary(
-            forced,
-            (why, *rows, *(self._other_budgets(blockers) if blockers else ())),
+            cause,
+            tuple(rows),
             f"After {timeout}, a node is removed with its pods, whatever their budgets allow.",
             is_certain=not is_unsure,
             pending=stuck.pending,
         )
 
+    def _may_drain_without_force(self) -> bool:
+        """Return whether every blocked pod may leave its node in time in a real upgrade."""
+        simulated = self.simulated
+        # Without --stop-seconds, a simulated pod takes its whole grace period to stop.
+        assumes_slow_stops = simulated.maintenance.timing.stop_seconds is None
+        for node in simulated.drained:
+            if node.out_of_time and assumes_slow_stops:
+                continue
+            for blocked in node.blocked:
+                if not any(
+                    simulated.operators.may_lift(key, blocked.pod) for key in blocked.budgets
+                ):
+                    return False
+        return True
+
     # Harm
 
     def side_effects(self) -> Iterator[str]:
-        """Yield clauses on what the drain leaves behind, and no workload's effect shows."""
-        known = {str(each.workload) for each in self.effects if each.is_short}
-        waiting = (each.workload for each in self.run.workloads if each.pending)
-        if names := join_few_names([name for name in waiting if name not in known]):
+        """Yield clauses on harm of the drain that is not reported as a loss of Ready pods."""
+        already_reported = {str(effect.workload) for effect in self.effects if effect.is_short}
+        with_pending_pods = (w.workload for w in self.run.workloads if w.pending)
+        unreported = [name for name in with_pending_pods if name not in already_reported]
+        if names := join_few_names(unreported):
             yield f"an evicted pod of {names} stays Pending"
-        if count := sum(max(0, each.before - each.after.min) for each in self._spared):
-            pods = (
-                f"{format_count(count, 'pod')} of "
-                f"{join_few_names(sorted({*self._spared.values()}))}"
-            )
+
+        # A storage pod that is tied to its node is expected to wait until the node is back.
+        waiting_count = sum(
+            max(0, effect.before - effect.after.min) for effect in self._routine_effects
+        )
+        if waiting_count:
+            pods = format_count(waiting_count, "pod")
+            storage_clusters = join_few_names(sorted(set(self._routine_effects.values())))
             nodes = inflect(len(self.simulated.maintenance.nodes), "the node", "the nodes")
-            yield f"{pods} would wait for {nodes} to return, which is routine"
+            yield f"{pods} of {storage_clusters} would wait for {nodes} to return, which is routine"
         yield from (row.text for row in side_effects.left_behind(self.simulated))
 
     @cached_property
-    def _spared(self) -> dict[Effect, str]:
-        """The workloads that a storage cluster's own budgets allow to be down, with its name."""
-        simulated = self.simulated
-        deleted = (event for event in simulated.world.events if event.code == "deleted")
-        owners = {event.workload: simulated.operators.sparing(event.pod) for event in deleted}
-        return {each: str(owners.get(each.owner)) for each in self.effects if each.is_routine}
+    def _routine_effects(self) -> dict[Effect, str]:
+        """The name of the storage cluster, such as a CephCluster, for each routine effect.
 
-    def _usual_harm(self) -> Iterator[Row]:
-        later = worse_than(self.end_state.effects, self.effects)
-        yield from loss_rows(later, self._words, "even with a fix, ")
-        is_accepted = self.simulated.maintenance.replacement is None  # by kubectl's flag
-        for row in lost_data_rows(self.end_state, self._words):
+        An effect on a workload is routine if the storage cluster's own budgets allow that workload
+        to be down during a drain.
+        """
+        simulated = self.simulated
+        deletions = (event for event in simulated.world.events if event.code == "deleted")
+        storage_cluster_by_workload = {
+            event.workload: simulated.operators.sparing(event.pod) for event in deletions
+        }
+        return {
+            effect: str(storage_cluster_by_workload.get(effect.owner))
+            for effect in self.effects
+            if effect.is_routine
+        }
+
+    def _harm_rows(self) -> Iterator[Row]:
+        """Yield rows on losses beyond the stuck node, on lost data, and on reduced redundancy."""
+        effects_once_unblocked = worse_than(self.end_state.effects, self.effects)
+        yield from loss_rows(effects_once_unblocked, self._naming, "even with a fix, ")
+
+        # In a plain drain, the user has accepted the loss of data with a flag of kubectl.
+        is_accepted = self.simulated.maintenance.replacement is None
+        for row in lost_data_rows(self.end_state, self._naming):
             yield replace(row, is_detail=is_accepted)
-        back = (each for each in self._spared if each.lowest.min < each.after.min)
-        if names := join_few_names(sorted({self._spared[each] for each in back})):
+
+        recovering_clusters = {
+            storage_cluster
+            for effect, storage_cluster in self._routine_effects.items()
+            if effect.lowest.min < effect.after.min
+        }
+        if names := join_few_names(sorted(recovering_clusters)):
             yield Row(Label.HARM, f"{names} has less redundancy meanwhile, as its budgets allow")
 
     def _further_rows(self) -> Iterator[Row]:
+        """Yield rows on added nodes, on doubts about a drain that completes, and on webhooks."""
         simulated = self.simulated
         world = self.simulated.world
         if added := {event.node for event in world.events if event.code == "node-added"}:
             yield Row(Label.AUTOSCALER, f"adds {format_count(len(added), 'node')} for the new pods")
 
-        if self.run.outcome is DrainOutcome.COMPLETES and not self.outcome.finding:
+        completes = self.run.outcome is DrainOutcome.COMPLETES
+        if completes and not self.outcome.finding:
             yield from side_effects.doubts_of_complete_drain(simulated, self.run)
             yield from long_grace_period(simulated, self.run)
         webhooks, pods = webhook_names(world)
-        is_cause = self.run.outcome is DrainOutcome.COMPLETES and not simulated.needing_recovery(
-            self.run.losing
-        )
-        if webhooks and not is_cause:
+        # If nothing else is in doubt, the summary has named the webhooks as its cause.
+        is_named_as_cause = completes and not simulated.needing_recovery(self.run.losing)
+        if webhooks and not is_named_as_cause:
             yield Row(Label.UNSURE, f"{webhooks} may refuse to evict {pods}")

@@ -1,8 +1,13 @@
-"""The verdict on a drain whose outcome depends on things that a snapshot does not show.
+"""Decides whether a drain is sure to get stuck, by simulating variants of it.
 
-These are the order of events and of the nodes, the zone of a surge node, how long pods take to
-stop, whether a pod returns to its node or recovers, when a taint evicts pods, and whether an
-operator lifts its budget. The drain is simulated both ways.
+The outcome can depend on things that a snapshot of the cluster does not show: the order of events
+and of the nodes, the zone of a surge node, how long pods take to stop, whether a pod returns to its
+node or recovers, when a taint evicts pods, and whether an operator lifts its budget.
+`deciding_runs` simulates the drain both ways, so that the answer can say "may get stuck".
+`find_blockers` then finds the PodDisruptionBudgets that block the drain, also on later nodes.
+
+A "plan" (`Maintenance`) is a drain or node upgrade with its options. A "run"
+(`SimulatedMaintenance`) is one simulation of a plan.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -25,12 +30,15 @@ from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.cluster.placement import ZONE
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.simulate.controllers.disruption import covered_pods
+from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.unready_pods import Recovery
 
 _QUICK_STOP_SECONDS: Final = 1
+"""The time that a pod takes to stop in the best case."""
 _MAX_ROUNDS: Final = 10
-"""Maximum number of times that a stuck drain is simulated again without one more obstacle."""
+"""Maximum number of times that a stuck drain is simulated again, each time with fewer obstacles."""
 _MAX_VARIANTS: Final = 4
+"""Maximum number of zones for the surge nodes, or of orders of the nodes, that are tried."""
 _TIMING_RISK: Final = "depends on timing: in another order of events, it is not stuck"
 _ZONE_RISK: Final = "depends on the zone of the surge node: in the right one, it is not stuck"
 _RECOVERY_RISK: Final = "it is not stuck if the pods that are not Ready now recover"
@@ -38,81 +46,131 @@ _ORDER_RISK: Final = "the service takes the nodes in random order: in another, i
 
 
 class DecidingRuns(Record):
-    """The runs of a drain that the answer is about."""
+    """The runs of a drain on which the answer is based."""
 
     worst: SimulatedMaintenance
+    """The run that the answer describes. It succeeds only if all simulated variants do."""
     best: SimulatedMaintenance | None = None
     """A run that succeeds although `worst` fails; None if there is none."""
     depends_on: tuple[str, ...] = ()
-    """Clauses on what decides between the two runs, unless the cause of `worst` says it."""
+    """Clauses for the user on what decides between `worst` and `best`.
+
+    Empty if there is no `best`, or if the reason why `worst` fails already explains the doubt.
+    """
     earlier: SimulatedMaintenance | None = None
-    """A run that gets stuck for an uncertain reason, which `worst` assumes away."""
+    """A run that gets stuck at another obstacle, which may not be real; None if there is none.
+
+    `worst` is then the same drain without that obstacle, and still gets stuck.
+    """
 
 
 def deciding_runs(runs: Sequence[SimulatedMaintenance]) -> DecidingRuns:
-    """Return the worst run of a drain, and a run that shows that its failure is not certain."""
+    """Return the worst run of a drain and, if its failure is not certain, a run that succeeds.
+
+    `runs` are simulations of the same plan in different orders of events.
+    """
     worst = next((run for run in runs if not run.succeeds), runs[0])
     best = next((run for run in runs if run.succeeds), worst)
     if worst.succeeds != best.succeeds:
         return DecidingRuns(worst, best, (_TIMING_RISK,))
+
+    # All orders of events agree. Try the variants of the plan that are equally possible.
     worst = with_tested_timeout(worst)
     plan = worst.maintenance
-    others = []
-    variants = *_other_surge_zones(plan), *_other_node_orders(worst), *_after_taints(worst)
+    variant_runs = []
+    variants = (
+        *_other_surge_zones(plan),
+        *_other_node_orders(worst),
+        *_start_after_taint_evictions(worst),
+    )
     for variant, clause in variants:
-        other = variant.simulate()
-        if other.succeeds != worst.succeeds:
-            bad, good = (other, worst) if worst.succeeds else (worst, other)
-            return DecidingRuns(bad, good, (clause,))
-        others.append((other, clause))
-    best = _best_case(worst)
-    for other, clause in () if best.succeeds else others:
-        if (good := _best_case(other)).succeeds:
-            return DecidingRuns(worst, good, (clause,))
+        variant_run = variant.simulate()
+        if variant_run.succeeds and not worst.succeeds:
+            return DecidingRuns(worst, variant_run, (clause,))
+        if worst.succeeds and not variant_run.succeeds:
+            return DecidingRuns(variant_run, worst, (clause,))
+        variant_runs.append((variant_run, clause))
+
+    # The variants agree too. Drop the pessimistic assumptions, first in the plan itself.
+    best = _simulate_best_case(worst)
+    if not best.succeeds:
+        for variant_run, clause in variant_runs:
+            best_of_variant = _simulate_best_case(variant_run)
+            if best_of_variant.succeeds:
+                return DecidingRuns(worst, best_of_variant, (clause,))
+    return _compare_with_best_case(worst, best)
+
+
+def _compare_with_best_case(
+    worst: SimulatedMaintenance, best: SimulatedMaintenance
+) -> DecidingRuns:
+    """Choose the runs to report, given a run and the same run without pessimistic assumptions."""
     if best is worst or any(node.out_of_time for node in best.drained):
         return DecidingRuns(worst)
     if best.succeeds:
-        recovers = best.maintenance.recovery is not plan.recovery
-        return DecidingRuns(worst, best, (_RECOVERY_RISK,) if recovers else ())
-    same = {each.budgets for each in worst.blocked[:1]} == {b.budgets for b in best.blocked[:1]}
-    return DecidingRuns(best, earlier=None if same else worst)
+        needs_recovery = best.maintenance.recovery is not worst.maintenance.recovery
+        return DecidingRuns(worst, best, (_RECOVERY_RISK,) if needs_recovery else ())
+    # Even the best case gets stuck. Its obstacle is certain, so the answer describes that run.
+    has_same_obstacle = _budgets_of_first_blocked_pod(worst) == _budgets_of_first_blocked_pod(best)
+    return DecidingRuns(best, earlier=None if has_same_obstacle else worst)
+
+
+def _budgets_of_first_blocked_pod(run: SimulatedMaintenance) -> tuple[str, ...] | None:
+    """Return the keys of the budgets that keep the first blocked pod; None if no pod is blocked."""
+    blocked_pods = run.blocked
+    return blocked_pods[0].budgets if blocked_pods else None
 
 
 def with_tested_timeout(run: SimulatedMaintenance) -> SimulatedMaintenance:
-    """Blame the timeout only for the nodes that a drain without it would empty."""
-    if not any(
-        node.out_of_time and any(each.budgets for each in node.blocked) for node in run.drained
-    ):
+    """Return the run with the timeout blamed only on nodes that more time would get drained.
+
+    If a node times out while a budget refuses an eviction, the drain is simulated again without a
+    timeout. If the same budget still blocks that node, the node is no longer marked `out_of_time`.
+    """
+    times_out_at_budget = any(
+        node.out_of_time and any(blocked.budgets for blocked in node.blocked)
+        for node in run.drained
+    )
+    if not times_out_at_budget:
         return run
     plan = run.maintenance
-    patient = replace(plan, options=replace(plan.options, timeout_seconds=0))
+    untimed_plan = replace(plan, options=replace(plan.options, timeout_seconds=0))
     if plan.replacement is not None:
-        patient = replace(patient, replacement=replace(plan.replacement, by_force=False))
-    stuck = {n.node: n for n in patient.simulate(run.choices.repeat()).drained if not n.drained}
+        untimed_plan = replace(untimed_plan, replacement=replace(plan.replacement, by_force=False))
+    untimed_run = untimed_plan.simulate(run.choices.repeat())
+    still_stuck = {node.node: node for node in untimed_run.drained if not node.drained}
 
-    def tested(node: DrainedNode) -> DrainedNode:
-        budgets = {each.budgets for each in stuck[node.node].blocked} if node.node in stuck else ()
-        lasting = tuple(each for each in node.blocked if each.budgets and each.budgets in budgets)
-        return replace(node, blocked=lasting, out_of_time=False) if lasting else node
+    def correct_blame(node: DrainedNode) -> DrainedNode:
+        if not node.out_of_time or node.node not in still_stuck:
+            return node
+        lasting_budgets = {blocked.budgets for blocked in still_stuck[node.node].blocked}
+        still_blocked = tuple(
+            blocked
+            for blocked in node.blocked
+            if blocked.budgets and blocked.budgets in lasting_budgets
+        )
+        return replace(node, blocked=still_blocked, out_of_time=False) if still_blocked else node
 
-    return replace(run, drained=tuple(tested(n) if n.out_of_time else n for n in run.drained))
+    return replace(run, drained=tuple(map(correct_blame, run.drained)))
 
 
-def _best_case(run: SimulatedMaintenance) -> SimulatedMaintenance:
+def _simulate_best_case(run: SimulatedMaintenance) -> SimulatedMaintenance:
     """Simulate the drain again without the pessimistic assumptions that block it."""
     for _ in range(_MAX_ROUNDS):
-        if (
-            run.succeeds
-            or not run.world.settled
-            or (plan := _without_assumed_obstacle(run)) is None
-        ):
+        if run.succeeds or not run.world.settled:
+            break
+        plan = _without_assumed_obstacle(run)
+        if plan is None:
             break
         run = with_tested_timeout(plan.simulate())
     return run
 
 
 def with_quick_stops(run: SimulatedMaintenance) -> Maintenance | None:
-    """Return the plan with pods that stop at once, if their grace periods made it time out."""
+    """Return the plan with pods that stop at once, if their grace periods made it time out.
+
+    Return None if no node timed out, or if the user has said how long pods take to stop.
+    """
     plan = run.maintenance
     if plan.timing.stop_seconds is None and any(node.out_of_time for node in run.drained):
         return replace(plan, timing=replace(plan.timing, stop_seconds=_QUICK_STOP_SECONDS))
@@ -120,21 +178,25 @@ def with_quick_stops(run: SimulatedMaintenance) -> Maintenance | None:
 
 
 def with_needed_options(run: SimulatedMaintenance) -> SimulatedMaintenance:
-    """Return the drain as it goes once kubectl has the options without which it refuses a node."""
+    """Simulate the drain again with the options that kubectl asks for, such as --force.
+
+    Return `run` itself if kubectl does not refuse a node for lack of an option.
+    """
     while run.blocked and run.blocked[0].why in NEEDED_OPTION:
         plan = run.maintenance
-        options = plan.options.accepting({each.why for each in run.all_blocked})
-        if options == plan.options:  # the pod of a DaemonSet that is gone needs --force
+        options = plan.options.accepting({blocked.why for blocked in run.all_blocked})
+        if options == plan.options:
+            # --ignore-daemonsets does not help if the pod's DaemonSet is gone. That needs --force.
             break
         run = replace(plan, options=options).simulate(run.choices.repeat())
     return run
 
 
 def without_force(run: SimulatedMaintenance) -> SimulatedMaintenance:
-    """Return the same upgrade, but ended at the first node that would be removed by force."""
+    """Simulate an upgrade again, so that it stops at the first node that it cannot drain."""
     assert run.maintenance.replacement is not None
-    patient = replace(run.maintenance.replacement, by_force=False)
-    plan = replace(run.maintenance, replacement=patient)
+    strategy = replace(run.maintenance.replacement, by_force=False)
+    plan = replace(run.maintenance, replacement=strategy)
     return with_tested_timeout(plan.simulate(run.choices.repeat()))
 
 
@@ -142,32 +204,44 @@ def _other_surge_zones(plan: Maintenance) -> Iterator[tuple[Maintenance, str]]:
     """Yield the plan with its surge nodes in each other zone, and a clause on that risk."""
     if plan.replacement is None or not plan.replacement.any_zone:
         return
-    by_zone: dict[str, Node] = {}
-    for node in map(plan.snapshot.all(Node).__getitem__, plan.nodes):
-        by_zone.setdefault(node.labels.get(ZONE, ""), node)
-    for node in list(by_zone.values())[1:_MAX_VARIANTS]:
-        moved = replace(plan.replacement, models=(node,) * plan.replacement.surge)
-        yield replace(plan, replacement=moved), _ZONE_RISK
+    nodes = plan.snapshot.all(Node)
+    first_node_by_zone: dict[str, Node] = {}
+    for name in plan.nodes:
+        first_node_by_zone.setdefault(nodes[name].labels.get(ZONE, ""), nodes[name])
+    # The plan itself copies the first node, so the first zone has been tried.
+    for node in list(first_node_by_zone.values())[1:_MAX_VARIANTS]:
+        strategy = replace(plan.replacement, models=(node,) * plan.replacement.surge)
+        yield replace(plan, replacement=strategy), _ZONE_RISK
 
 
 def _other_node_orders(run: SimulatedMaintenance) -> Iterator[tuple[Maintenance, str]]:
-    """Yield the plan with a primary's node first or all of them last, if the order is random.
+    """If the service takes the nodes at random, yield other orders and a clause on that risk.
 
-    With all old nodes cordoned, a switchover needs a replica that has moved already.
+    The order matters for the primary of a database. With all old nodes cordoned, its operator can
+    only switch over to a replica that has moved to a new node already.
     """
     plan = run.maintenance
     if plan.replacement is None or not plan.replacement.any_order:
         return
-    primaries = [name for name in plan.nodes if name in run.operators.primary_nodes]
-    orders = [(name, *(n for n in plan.nodes if n != name)) for name in primaries[:_MAX_VARIANTS]]
-    last = tuple(sorted(plan.nodes, key=primaries.__contains__))
-    for order in orders if run.succeeds else [last]:
+    primary_nodes = [name for name in plan.nodes if name in run.operators.primary_nodes]
+    orders: list[tuple[str, ...]] = []
+    if run.succeeds:
+        # Look for a failure: a primary's node comes first, before any replica has moved.
+        for first in primary_nodes[:_MAX_VARIANTS]:
+            orders.append((first, *(name for name in plan.nodes if name != first)))
+    else:
+        # Look for a success: the nodes of all primaries come last.
+        orders.append(tuple(sorted(plan.nodes, key=lambda name: name in primary_nodes)))
+    for order in orders:
         if order != plan.nodes:
             yield replace(plan, nodes=order), _ORDER_RISK
 
 
-def _after_taints(run: SimulatedMaintenance) -> Iterator[tuple[Maintenance, str]]:
-    """Yield the plan as it goes once taints have evicted their pods, as on a dead node."""
+def _start_after_taint_evictions(run: SimulatedMaintenance) -> Iterator[tuple[Maintenance, str]]:
+    """Yield a plan that begins after evictions by NoExecute taints, and a clause on that risk.
+
+    A dead node has such a taint, for example. Yield nothing if no taint will evict a pod.
+    """
     if nodes := sorted({live.node for live in run.world.initial.evicted_by_taints}):
         risk = f"depends on when a taint evicts the pods of {join_few_names(nodes)}"
         yield replace(run.maintenance, after_taint_evictions=True), risk
@@ -176,47 +250,63 @@ def _after_taints(run: SimulatedMaintenance) -> Iterator[tuple[Maintenance, str]
 def _without_assumed_obstacle(stuck: SimulatedMaintenance) -> Maintenance | None:
     """Return the plan with one pessimistic assumption dropped; None if none blocks the drain."""
     plan = stuck.maintenance
-    operators = stuck.operators
-    if quick := with_quick_stops(stuck):
-        return quick
-    if any(each.why is BlockReason.COMES_BACK for each in stuck.blocked):
+    if quick_plan := with_quick_stops(stuck):
+        return quick_plan
+    if any(blocked.why is BlockReason.COMES_BACK for blocked in stuck.blocked):
+        # The real scheduler may not put the new pod on the drained node.
         return replace(plan, options=replace(plan.options, until_empty=False))
     if plan.recovery is Recovery.NONE and _waits_for_recovery(stuck):
         return replace(plan, recovery=Recovery.FULL)
-    keys = {k for each in stuck.blocked for k in each.budgets if operators.may_lift(k, each.pod)}
+    return _without_liftable_budgets(stuck)
+
+
+def _without_liftable_budgets(stuck: SimulatedMaintenance) -> Maintenance | None:
+    """Return the plan without the budgets that operators may lift; None if none of them blocks."""
+    plan = stuck.maintenance
+    operators = stuck.operators
+    keys: set[str] = set()
+    for blocked in stuck.blocked:
+        keys.update(key for key in blocked.budgets if operators.may_lift(key, blocked.pod))
     if not keys:
         return None
-    # An operator would replace one budget that it governs with another.
+    # An operator would replace one budget that it governs with another, so remove them all.
     for managed in set(filter(None, map(operators.writer_of, keys))):
-        keys.update(filter(operators.governs, map(key_of, operators.budgets_of(managed))))
+        operator_keys = map(key_of, operators.budgets_of(managed))
+        keys.update(key for key in operator_keys if operators.governs(key))
     budgets = plan.snapshot.all(PodDisruptionBudget)
-    return without_budgets(plan, {*keys, *filter(operators.unknown_owner, budgets)})
+    keys.update(key for key in budgets if operators.unknown_owner(key))
+    return without_budgets(plan, keys)
 
 
 def _waits_for_recovery(stuck: SimulatedMaintenance) -> bool:
     """Whether a blocking budget covers a pod that is only assumed to stay not Ready."""
-    unready = stuck.world.initial.unready
-    world = stuck.world
-    pods = (
-        live for each in stuck.blocked for key in each.budgets for live in covered_pods(world, key)
-    )
-    return any(
-        live.pod.status.phase == "Running"
-        and not (live.ready or unready.is_bound_to_fail(live))
-        and (stuck.is_new(live) or live.key in unready.young)
-        for live in pods
-    )
+    for blocked in stuck.blocked:
+        for key in blocked.budgets:
+            if any(_may_become_ready(live, stuck) for live in covered_pods(stuck.world, key)):
+                return True
+    return False
+
+
+def _may_become_ready(live: LivePod, run: SimulatedMaintenance) -> bool:
+    """Whether a running pod is not Ready, but too new for anybody to know that it will fail."""
+    unready = run.world.initial.unready
+    if live.pod.status.phase != "Running" or live.ready or unready.is_bound_to_fail(live):
+        return False
+    return run.is_new(live) or live.key in unready.young
 
 
 def may_be_lifted(stuck: SimulatedMaintenance) -> bool:
     """Whether operators may still lift the budgets of all pods that block the drain."""
     may_lift = stuck.operators.may_lift
-    return all(any(may_lift(key, each.pod) for key in each.budgets) for each in stuck.blocked)
+    return all(
+        any(may_lift(key, blocked.pod) for key in blocked.budgets) for blocked in stuck.blocked
+    )
 
 
 def never_leaves(simulated: SimulatedMaintenance, blocked: UnevictedPod) -> bool:
     """Whether the pod stays on its node however much room the other nodes have."""
     if blocked.why is not BlockReason.BUDGET:
+        # Room does not help a pod that has several budgets, or a budget that cannot be counted.
         return bool(blocked.budgets) or blocked.why is BlockReason.COMES_BACK
     return not blocked.pod.ready or simulated.never_allows(blocked.budgets[0], blocked.pod)
 
@@ -230,56 +320,91 @@ def without_budgets(plan: Maintenance, keys: Iterable[str]) -> Maintenance:
 
 
 class Blockers(Record):
-    """All that stops a drain, also on nodes that it never gets to."""
+    """Everything that stops a drain, also on nodes that the stuck drain never reaches."""
 
     stuck: SimulatedMaintenance
+    """The drain as the user has asked for it."""
     with_options: SimulatedMaintenance
-    """The same drain once kubectl has the options that it needs; `stuck` if it has them."""
+    """The same drain with the options that kubectl asks for; `stuck` if none is missing."""
     pods: Mapping[str, UnevictedPod]
-    """A blocked pod for each budget that stops the drain."""
+    """One blocked pod for each budget that stops the drain, by the budget's "namespace/name"."""
     unblocked: SimulatedMaintenance | None
-    """The drain of several nodes without those budgets, if nothing else stops it."""
+    """The same drain without those budgets, which succeeds.
+
+    None if anything else stops it, such as a missing option, or if it is of a single node.
+    """
 
     @property
     def has_budget_behind_options(self) -> bool:
         """Whether kubectl lacks an option, and a budget would stop the drain even with it."""
-        further = self.with_options
-        is_budget = any(each.budgets for each in further.blocked[:1])
-        return further is not self.stuck and is_budget and describe(further).outcome.finding
+        run = self.with_options
+        if run is self.stuck or not _budgets_of_first_blocked_pod(run):
+            return False
+        return describe(run).outcome.finding
 
 
 def find_blockers(first: SimulatedMaintenance) -> Blockers:
-    """Simulate a stuck drain again without the budgets found so far, until no other stops it."""
-    found: dict[str, UnevictedPod] = {}
-    run = stuck = with_needed_options(first)
-    plan = stuck.maintenance
+    """Find all budgets that stop a drain, given the run `first` that gets stuck.
+
+    A drain stops at the first node that it cannot empty. To see the budgets on later nodes, it is
+    simulated again without the budgets found so far, until no further budget stops it.
+    """
+    pod_by_budget: dict[str, UnevictedPod] = {}
+    with_options = with_needed_options(first)
+    plan = with_options.maintenance
+    run = with_options
     with Allowance(SearchKind.BLOCKING_BUDGETS):
         for _ in range(_MAX_ROUNDS):
-            blocked = [pod for node in run.drained if not node.out_of_time for pod in node.blocked]
-            new = {key: each for each in blocked for key in each.budgets if key not in found}
-            found |= new
-            if not new or len(plan.nodes) == 1:
+            newly_found = {
+                key: blocked for key, blocked in _blocking_budgets(run) if key not in pod_by_budget
+            }
+            pod_by_budget |= newly_found
+            if not newly_found or len(plan.nodes) == 1:
                 break
-            for key, each in _never_evicted(stuck):
-                found.setdefault(key, each)
-            run = without_budgets(plan, found).simulate()
-    stored = stuck.world.snapshot.all(PodDisruptionBudget)
-    pods = {key: each for key, each in found.items() if stored.keys() >= set(each.budgets)}
-    return Blockers(first, stuck, pods, run if run.succeeds and stuck is first else None)
+            # These budgets are sure to block, so they need no round of their own.
+            for key, blocked in _budgets_that_never_allow_eviction(with_options):
+                pod_by_budget.setdefault(key, blocked)
+            run = without_budgets(plan, pod_by_budget).simulate()
+
+    # Leave out the budgets that exist only in a later round, such as those an operator creates.
+    known_budgets = with_options.world.snapshot.all(PodDisruptionBudget)
+    pods = {
+        key: blocked
+        for key, blocked in pod_by_budget.items()
+        if known_budgets.keys() >= set(blocked.budgets)
+    }
+    unblocked = run if run.succeeds and with_options is first else None
+    return Blockers(first, with_options, pods, unblocked)
 
 
-def _never_evicted(stuck: SimulatedMaintenance) -> Iterator[tuple[str, UnevictedPod]]:
+def _blocking_budgets(run: SimulatedMaintenance) -> Iterator[tuple[str, UnevictedPod]]:
+    """Yield (budget key, blocked pod) for the nodes that did not merely run out of time."""
+    for node in run.drained:
+        if node.out_of_time:
+            continue
+        for blocked in node.blocked:
+            for key in blocked.budgets:
+                yield key, blocked
+
+
+def _budgets_that_never_allow_eviction(
+    stuck: SimulatedMaintenance,
+) -> Iterator[tuple[str, UnevictedPod]]:
     """Yield the budgets that never allow an eviction, each with a pod that the drain must evict."""
     world = stuck.world
     plan = stuck.maintenance
     nodes = set(plan.nodes)
-    for key in filter(
-        world.initial.covered_keys, sorted(world.initial.snapshot.all(PodDisruptionBudget))
-    ):
-        pods = world.initial.covered_pods(key)
-        leave = (each for each in pods if each.node in nodes and each.ready)
-        live = next((each for each in leave if not is_skipped(world, each, plan.options)), None)
+    for key in sorted(world.initial.snapshot.all(PodDisruptionBudget)):
+        if not world.initial.covered_keys(key):
+            continue
+        pods_to_evict = (
+            live
+            for live in world.initial.covered_pods(key)
+            if live.node in nodes and live.ready and not is_skipped(world, live, plan.options)
+        )
+        example = next(pods_to_evict, None)
         budget = world.snapshot.all(PodDisruptionBudget)[key]
-        counted = budget.status.expected_pods and budget.spec.selector is not None
-        if live is not None and counted and stuck.never_allows(key, live):
-            yield key, UnevictedPod(live, BlockReason.BUDGET, (key,))
+        # A budget that an operator has lifted in the simulation has no selector.
+        is_in_force = budget.status.expected_pods and budget.spec.selector is not None
+        if example is not None and is_in_force and stuck.never_allows(key, example):
+            yield key, UnevictedPod(example, BlockReason.BUDGET, (key,))

@@ -1,4 +1,10 @@
-"""RolloutAnalysis: how one workload's rollout ends, over all that a snapshot leaves open."""
+"""Combines the simulations of one workload's rollout into the answer to "will it complete?".
+
+Kubernetes leaves the order of many events open, so a rollout is simulated several times, and each
+simulation is called a run. `RolloutAnalysis` picks the worst and the best run, and tests what a
+snapshot of the cluster cannot show, such as whether failing pods recover. For example, a rollout
+that gets stuck in one run and completes in another is "at risk".
+"""
 
 from collections.abc import Sequence
 from typing import Self
@@ -39,46 +45,59 @@ from kschedx.replay.simulate.unready_pods import Recovery
 
 
 class RolloutAnalysis(Record, dict=True):
-    """The analysis of a rollout, alone or in a script."""
+    """The analysis of one workload's rollout, which may be one step of a larger change."""
 
     stuck: StuckRollout
-    """The worst run. It completes if all do."""
+    """The worst run, with the means to examine it. Despite the name, it completes if all do."""
     best: SimulatedRollout
+    """A run that succeeds, if there is one; otherwise a run that gets stuck."""
     after_wait: SimulatedRollout
-    """The worst run, once a wait for something outside the cluster has ended."""
+    """The worst run if every wait of the controller, such as for a hook, ends at once.
+
+    In `stuck`, such a wait never ends.
+    """
     arrivals: ArrivalSearch | None = None
-    """The search for a new pod that would block it; None if there was none."""
+    """The search for a newly created pod that would block the rollout; None if not searched."""
     replicas_drop: bool = False
+    """Whether applying the change lowers the replicas, until an autoscaler raises them again."""
 
     @classmethod
     def of(
         cls, runs: Sequence[SimulatedRollout], order: str, *, with_new_pods: bool, dip: int | None
     ) -> Self:
-        """Analyse a rollout that was simulated in these orders of events.
+        """Analyse a rollout, given its runs in different orders of events.
 
-        `dip` is the number of replicas that the apply leaves, until an autoscaler raises them.
+        `order` is the value of --order. With "worst", no more favourable variant is tried.
+        `with_new_pods` asks for a search for a pod that would block the rollout if it were created
+        meanwhile. `dip` is the number of replicas between the apply and the moment when an
+        autoscaler raises them again; None if the apply does not lower them.
         """
         worst = next((run for run in runs if not run.succeeds), runs[0])
         best = next((run for run in runs if run.succeeds), worst)
         rollout = worst.rollout
-        is_open = not best.succeeds and order != "worst"
-        if is_open and dip is not None and isinstance(rollout.steps[0], Scalable):
-            # The rollout may end before the autoscaler reacts.
-            steps = rollout.steps[0].with_replicas(dip), *rollout.steps
+        seeks_better_run = not best.succeeds and order != "worst"
+        if seeks_better_run and dip is not None and isinstance(rollout.steps[0], Scalable):
+            # The rollout may end before the autoscaler reacts, and then needs less room.
+            steps = (rollout.steps[0].with_replicas(dip), *rollout.steps)
             best = replace(rollout, steps=steps).simulate()
             if order == "best" and best.succeeds:
                 worst = best
-        elif is_open and best.doubted_pods:
+        elif seeks_better_run and best.doubted_pods:
+            # The runs assume that pods which are not Ready now never recover. If the rollout gets
+            # stuck even with their recovery, that run shows the real obstacle.
             best = replace(rollout, recovery=Recovery.FULL).simulate()
-            worst = worst if best.succeeds else best
+            if not best.succeeds:
+                worst = best
         worst = worst.without_recovery()
         _add_doubts(worst, best)
-        arrivals = new_pod = None
+
+        arrivals = None
+        new_pod = None
         if with_new_pods and worst.succeeds and not worst.world.not_checked:
-            extra = extra_pods(rollout.control_plane, rollout.snapshot)
-            arrivals, new_pod, worst = search_blocking_pod(worst, extra)
+            candidates = extra_pods(rollout.control_plane, rollout.snapshot)
+            arrivals, new_pod, worst = search_blocking_pod(worst, candidates)
         stuck = StuckRollout(worst.with_lasting_wait(), new_pod, tests_blame=True)
-        return cls(stuck, best, worst, arrivals, dip is not None)
+        return cls(stuck, best, after_wait=worst, arrivals=arrivals, replicas_drop=dip is not None)
 
     @property
     def worst(self) -> SimulatedRollout:
@@ -92,19 +111,21 @@ class RolloutAnalysis(Record, dict=True):
 
     @property
     def scheduler(self) -> Scheduler:
+        """The model of the scheduler that is responsible for the workload's new pods."""
         return self.worst.rollout.control_plane.scheduler_for(self.stuck.pod)
 
     @cached_property
     def run(self) -> RolloutRun:
         """The report of the worst run."""
         run = self.stuck.run
-        if left_out := self.scheduler.not_modelled(self.stuck.cluster.view(self.stuck.pod)):
+        # The run proves nothing if the pods depend on scheduler plugins that kschedx lacks.
+        if plugins := self.scheduler.not_modelled(self.stuck.cluster.view(self.stuck.pod)):
             return replace(
                 run,
                 outcome=RolloutOutcome.NOT_CHECKED,
-                reason=f"not modelled: {', '.join(left_out)}",
-                not_checked=(*run.not_checked, *left_out),
-                not_modelled=tuple(left_out),
+                reason=f"not modelled: {', '.join(plugins)}",
+                not_checked=(*run.not_checked, *plugins),
+                not_modelled=tuple(plugins),
             )
         if run.outcome.finding and has_invalid_template(self.stuck.item):
             return replace(run, is_refused=True, timeline=())
@@ -112,18 +133,19 @@ class RolloutAnalysis(Record, dict=True):
 
     @cached_property
     def run_with_undo(self) -> RolloutRun:
-        """The same, with what a rollback would then do."""
+        """`run`, with the simulated result of a rollback if the rollout gets stuck."""
         if not self.stuck.run.outcome.stops or self.worst.doubted_pods or self.run.is_refused:
             return self.run
         return replace(self.run, undo=self.stuck.simulate_undo(self.stored or self.stuck.item))
 
     @property
     def has_both_ends(self) -> bool:
-        """Whether it gets stuck in one run, and completes in another."""
+        """Whether the rollout gets stuck in one run, and completes in another."""
         return self.worst.succeeds != self.best.succeeds and not self.run.not_modelled
 
     @property
     def outcome(self) -> RolloutOutcome:
+        """The outcome over all runs."""
         if self.run.outcome is RolloutOutcome.DEADLOCK and self.has_both_ends:
             return RolloutOutcome.AT_RISK
         return self.run.outcome
@@ -134,37 +156,43 @@ class RolloutAnalysis(Record, dict=True):
 
     @property
     def needs_deletions(self) -> bool:
-        """Whether the simulation has deleted old pods for which the controller waits."""
+        """Whether somebody has to delete the old pods, as with the update strategy OnDelete.
+
+        This is only true if the simulation has deleted such pods on the user's behalf.
+        """
         before = self.worst.world.initial.store.workloads.get(self.worst.owner)
-        is_assumed = self.worst.rollout.deletes_old_pods and event_counts(self.worst)["deleted"] > 0
-        return is_assumed and waits_for_deletion(self.worst.item, before)
+        has_deleted = (
+            self.worst.rollout.deletes_old_pods and event_counts(self.worst)["deleted"] > 0
+        )
+        return has_deleted and waits_for_deletion(self.worst.item, before)
 
     @property
     def why_without_pods(self) -> str:
+        """A clause on the typo in a nodeSelector that leaves a DaemonSet without pods, if any."""
         return why_without_pods(self.worst) if self.outcome is RolloutOutcome.COMPLETES else ""
 
     @property
     def doubt(self) -> Doubt | None:
-        """Why its end is not known; None if it is."""
+        """The reason why the outcome of the rollout is not known; None if it is known."""
         is_unknown = self.outcome is RolloutOutcome.NOT_CHECKED
         return not_checked_summary(self.worst, self.run).as_doubt if is_unknown else None
 
     @property
     def is_under_way(self) -> bool:
         """Whether the rollout has begun in the cluster already."""
-        if self.stored is None or differences(self.stored, self.worst.item) not in (
-            (),
-            (RESTARTED,),
-        ):
+        if self.stored is None:
             return False
+        changes = differences(self.stored, self.worst.item)
+        if changes and changes != (RESTARTED,):
+            return False  # a changed workload starts a new rollout
         return is_under_way(self.stored, self.worst.rollout.snapshot)
 
     @property
     def subject(self) -> str:
         """The change in words, such as "a restart of Deployment shop/web"."""
         action = action_of(self.stored, self.worst.item) if self.stored else "creating"
-        unchanged = "the running rollout of" if self.is_under_way else "the rollout of"
-        return f"{action or unchanged} {self.worst.owner}"
+        action_if_unchanged = "the running rollout of" if self.is_under_way else "the rollout of"
+        return f"{action or action_if_unchanged} {self.worst.owner}"
 
     @property
     def only_scales(self) -> bool:
@@ -172,19 +200,24 @@ class RolloutAnalysis(Record, dict=True):
 
     @cached_property
     def admitted_pod(self) -> Pod:
+        """A new pod of the workload, with the defaults and additions of admission."""
         world = self.worst.world
         return next_pod_of(self.worst.item, Admission(world.snapshot, world.server))
 
     @cached_property
     def assumptions(self) -> tuple[str, ...]:
-        """The assumptions that could change the verdict."""
-        found = list(deciding_assumptions(self.worst, self.outcome))
-        found += assumptions_on([self.admitted_pod], assumed=True)
-        if ignored := self.scheduler.unknown_fields(self.stuck.cluster.view(self.stuck.pod)):
-            found.append(ignored_fields_sentence(self.scheduler.name, ignored))
-        return tuple(found)
+        """Clauses on the assumptions that could change the outcome."""
+        clauses = list(deciding_assumptions(self.worst, self.outcome))
+        clauses += assumptions_on([self.admitted_pod], assumed=True)
+        if ignored_fields := self.scheduler.unknown_fields(self.stuck.cluster.view(self.stuck.pod)):
+            clauses.append(ignored_fields_sentence(self.scheduler.name, ignored_fields))
+        return tuple(clauses)
 
     def summary(self, effects: tuple[Effect, ...], *, with_undo: bool) -> Summary:
+        """Put the result into words. `with_undo` also simulates a rollback if it gets stuck.
+
+        `effects` say what the whole change does to the Ready pods of each workload.
+        """
         run = self.run_with_undo if with_undo else self.run
         summarizer = RolloutSummarizer(
             self.worst, run, self.outcome, effects, self.stuck.new_pod, self.replicas_drop
@@ -196,7 +229,7 @@ class RolloutAnalysis(Record, dict=True):
 
     @property
     def predicted_seconds(self) -> Seconds:
-        """The time until the last new pod is Ready; 0 if a long grace period inflates it."""
+        """The time until the last new pod is Ready; 0 if a long grace period would inflate it."""
         if any(assumption_on_grace(self.worst)):
             return 0
         events = (e for e in self.worst.own_events if e.workload == self.worst.owner)
@@ -204,12 +237,12 @@ class RolloutAnalysis(Record, dict=True):
 
     @property
     def _waits_for_probes(self) -> bool:
-        """Whether the app itself decides when a new pod is Ready, which no object can tell."""
+        """Whether the pods have probes, so that only the application knows when they get Ready."""
         settings = start_settings_of(self.worst.item, self.worst.world.snapshot)
-        return settings is not None and any(each.probes for each in settings.containers)
+        return settings is not None and any(container.probes for container in settings.containers)
 
     def prediction(self, effects: Sequence[Effect]) -> str:
-        """Return what the rollout does if it has no risk."""
+        """Return a clause such as "... would complete in about 2m", for a rollout without risk."""
         if self.stored and not (differences(self.stored, self.worst.item) or self.run.timeline):
             return f"{self.worst.owner} has nothing to roll out"
         clause = f"{self.subject} would complete"
@@ -217,22 +250,24 @@ class RolloutAnalysis(Record, dict=True):
             clause += f" in about {format_rounded(seconds)}"
             if self._waits_for_probes:
                 clause += f" {self.worst.world.timing.assumed_start}"
-        for own in (each for each in effects if each.owner == self.worst.owner and each.expected):
-            clause += f", {ready_clause(own)}"
+        for effect in effects:
+            if effect.owner == self.worst.owner and effect.expected:
+                clause += f", {ready_clause(effect)}"
         return clause
 
 
 def ready_clause(effect: Effect) -> str:
-    """Return words on the lowest count of Ready pods during a rollout."""
+    """Return words on the fewest Ready pods, such as "with at least 2 of 3 pods Ready"."""
     if effect.dips:
         return f"with at least {effect.lowest.min} of {effect.before} pods Ready"
     return f"with {format_count(effect.expected, 'pod')} Ready throughout"
 
 
 def _add_doubts(worst: SimulatedRollout, best: SimulatedRollout) -> None:
-    """Mark the worst run as not checked, if its end rests on something unknown."""
+    """Mark the worst run as not checked, if its outcome depends on something unknown."""
     if worst.succeeds:
         doubt_new_pods(worst.world, [worst.rollout.owner])
+    # If the runs differ, the answer is "at risk" anyway, so these simulations are not needed.
     if worst.succeeds == best.succeeds:
         worst.doubt_taint_evictions()
         worst.doubt_undecided_pods()
@@ -240,5 +275,6 @@ def _add_doubts(worst: SimulatedRollout, best: SimulatedRollout) -> None:
 
 def has_invalid_template(item: Rollable) -> bool:
     """Return whether the API server refuses the change itself, so that nothing rolls out."""
+    # The API server validates a pod template only in a built-in kind, not in a custom resource.
     is_built_in = not (is_custom_workload(item.kind) or item.members)
     return is_built_in and any(invalid_resources(Pod(spec=item.template.spec)))

@@ -1,4 +1,9 @@
-"""What the simulation of a rollout assumes."""
+"""Lists what the simulation of a rollout has assumed, so that the answer can say so.
+
+A snapshot of the cluster does not show, for example, whether a pod that is not Ready now will
+recover, or in which order a DaemonSet takes its nodes. The functions here yield clauses that follow
+the words "assumes that", such as "prod/db-1 stays not Ready".
+"""
 
 from collections.abc import Iterator
 from typing import Final
@@ -19,17 +24,23 @@ from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.rollout import SimulatedRollout
 
 NEVER_READY = "pods of the new revision never become Ready"
+"""The assumption if the user asks what happens when the new pods fail."""
 
 
 _LONG_GRACE_SECONDS: Final = 600
 """A longer grace period is a safety limit, such as RabbitMQ's 7 days, which pods rarely use up."""
 _MAX_REPLAYED_NODES: Final = 30
-"""With more nodes, the assumption on a DaemonSet's order is stated instead of tested."""
+"""Up to this number of old pods, a DaemonSet's new pod is tried on the node of each.
+
+With more, the answer just states that it has assumed an order of the nodes.
+"""
 
 
 def deciding_assumptions(simulated: SimulatedRollout, outcome: RolloutOutcome) -> Iterator[str]:
-    """Yield the assumptions that could change the verdict, or keep a fix from working."""
+    """Yield the assumptions that could change the outcome, or keep a fix from working."""
     controller = simulated.controller
+    # Beside a certain deadlock, the controller's assumptions only matter if the controller is
+    # unknown, or waits for something that is not simulated.
     is_doubtful = controller.basis is Basis.ASSUMED or controller.outside_wait() is not None
     if outcome is not RolloutOutcome.DEADLOCK or is_doubtful:
         yield from controller.stated_assumptions()
@@ -41,34 +52,40 @@ def deciding_assumptions(simulated: SimulatedRollout, outcome: RolloutOutcome) -
         yield NEVER_READY
     yield from _assumptions_on_pods(simulated)
     for name in simulated.world.batch_schedulers:
-        yield from _assumptions_about(name, simulated)
+        yield from _assumptions_on_batch_scheduler(name, simulated)
 
 
 def plain_assumptions(simulated: SimulatedRollout) -> Iterator[str]:
-    """Yield what is assumed of the controller and of the change."""
+    """Yield what is assumed of the controller and of the change, whatever the outcome is."""
     rollout = simulated.rollout
-    stored = simulated.world.initial.store.workloads
+    stored_workloads = simulated.world.initial.store.workloads
     yield from simulated.controller.stated_assumptions()
-    changes = [f"{item.namespace}/{item.name}" for item in rollout.first_changes]
-    if len(set(changes)) < len(changes):
-        changes = [str(Owner.of(item)) for item in rollout.first_changes]
-    if changes[1:] and rollout.deletes_old_pods:  # a script has its own order
-        yield f"{join_names(changes)} change at the same time, in this order"
-    for item in rollout.first_changes:
-        if rollout.deletes_old_pods and waits_for_deletion(item, stored.get(Owner.of(item))):
-            name = f"{item.namespace}/{item.name}"
-            yield (
-                f"somebody deletes the pods of {name} one by one, as its strategy OnDelete requires"
-            )
+
+    names = [f"{item.namespace}/{item.name}" for item in rollout.first_changes]
+    if len(set(names)) < len(names):
+        # Two workloads have the same name, so add the kinds.
+        names = [str(Owner.of(item)) for item in rollout.first_changes]
+    # A script of commands states its own order, and deletes no pods unless it says so.
+    if rollout.deletes_old_pods:
+        if len(names) > 1:
+            yield f"{join_names(names)} change at the same time, in this order"
+        for item in rollout.first_changes:
+            if waits_for_deletion(item, stored_workloads.get(Owner.of(item))):
+                yield (
+                    f"somebody deletes the pods of {item.namespace}/{item.name} one by one, "
+                    "as its strategy OnDelete requires"
+                )
+
     yield from assumption_on_grace(simulated)
-    if before := as_rollable(stored.get(rollout.owner)):
+    if before := as_rollable(stored_workloads.get(rollout.owner)):
         yield from _assumptions_on_change(before, simulated.item)
     yield from simulated.controller.update_assumptions()
     yield from _assumption_on_order(simulated)
 
 
 def _assumption_on_order(simulated: SimulatedRollout) -> Iterator[str]:
-    """Yield what is assumed of the controller. With one node, a DaemonSet has no order."""
+    """Yield the controller's general assumption, such as the order in which it replaces pods."""
+    # A DaemonSet with a single node has no order to choose.
     has_no_order = simulated.item.one_per_node and simulated.wanted <= 1
     if simulated.controller.assumption and not has_no_order:
         yield simulated.controller.assumption
@@ -86,24 +103,25 @@ def _stops_in_any_order(simulated: SimulatedRollout) -> bool:
         return True
     if any(live.ready for live in simulated.new):
         return False
-    stuck = simulated.stuck_pod
-    if stuck is None:
-        return any(simulated.refusals)
-    if stuck.node:
-        return stuck.uid in world.cannot_start and stuck in simulated.new
+    stuck_pod = simulated.stuck_pod
+    if stuck_pod is None:
+        return any(simulated.refusals)  # the API server would refuse the pod for any node
+    if stuck_pod.node:
+        return stuck_pod.uid in world.cannot_start and stuck_pod in simulated.new
     old_pods = [live for live in simulated.old if live.node]
-    if len(old_pods) > _MAX_REPLAYED_NODES or not world.scheduler.serves(stuck.view):
+    if len(old_pods) > _MAX_REPLAYED_NODES or not world.scheduler.serves(stuck_pod.view):
         return False
-    return not any(_fits_instead(stuck, old, simulated) for old in old_pods)
+    return not any(_fits_node_of_old_pod(stuck_pod, old, simulated) for old in old_pods)
 
 
-def _fits_instead(stuck: LivePod, old: LivePod, simulated: SimulatedRollout) -> bool:
-    """Return whether the Pending pod of a DaemonSet would get the node of an old pod."""
+def _fits_node_of_old_pod(stuck: LivePod, old: LivePod, simulated: SimulatedRollout) -> bool:
+    """Return whether a DaemonSet's Pending pod would fit the node of `old`, even by preemption."""
     world = simulated.world
     pod = stuck.view.pod
     spec = replace(pod.spec, affinity=pin_to_node(old.node, pod.spec.affinity))
     cluster = cluster_now(world)
     if not simulated.item.needs_spare_capacity:
+        # Without maxSurge, the old pod stops before the new one is created.
         cluster = cluster.without_pods([old.key])
     attempt = evidence_without_autoscaler(world.scheduler, replace(pod, spec=spec), cluster).attempt
     return bool(attempt.feasible or (attempt.preemption and attempt.preemption.candidates))
@@ -112,24 +130,27 @@ def _fits_instead(stuck: LivePod, old: LivePod, simulated: SimulatedRollout) -> 
 def _assumptions_on_pods(simulated: SimulatedRollout) -> Iterator[str]:
     """Yield what is assumed of pods that do not stop or are not Ready, if the outcome needs it."""
     world = simulated.world
-    if simulated.succeeds:
+    if simulated.complete:
         pods = world.initial.store.pods_of_workload(simulated.owner)
         unready = [live.key for live in pods if live.active and live.node and not live.ready]
-        if unready and simulated.complete:
+        if unready:
             verb = inflect(len(unready), "is", "are")
             yield f"its pods become Ready, although {join_few_names(unready)} {verb} not Ready now"
-        if simulated.complete:
-            return
-    if stuck := [live.key for live in simulated.unstopped_obstacles()]:
-        yield f"{join_few_names(stuck)} never {inflect(len(stuck), 'stops', 'stop')}"
-    failing = world.initial.unready.failing
-    left = [live.key for live in simulated.not_ready if failing.get(live.key) == live]
-    if left and not simulated.doubted_pods:
-        yield f"{join_few_names(left)} {inflect(len(left), 'stays', 'stay')} not Ready"
+        return
+    if unstopped := [live.key for live in simulated.unstopped_obstacles()]:
+        yield f"{join_few_names(unstopped)} never {inflect(len(unstopped), 'stops', 'stop')}"
+    failing_at_start = world.initial.unready.failing
+    still_failing = [
+        live.key for live in simulated.not_ready if failing_at_start.get(live.key) == live
+    ]
+    # With `doubted_pods`, the answer names these pods as the cause.
+    if still_failing and not simulated.doubted_pods:
+        verb = inflect(len(still_failing), "stays", "stay")
+        yield f"{join_few_names(still_failing)} {verb} not Ready"
 
 
 def assumption_on_grace(simulated: SimulatedRollout) -> Iterator[str]:
-    """Yield the assumption on stopping pods, if a long grace period inflates the times."""
+    """Yield that pods use their whole grace period, if a long one inflates the rollout's time."""
     stopped = (event.pod.pod for event in simulated.events if event.code == "stopped")
     grace = max(map(grace_period, stopped), default=0)
     if (
@@ -144,14 +165,15 @@ def assumption_on_grace(simulated: SimulatedRollout) -> Iterator[str]:
 
 
 def _assumptions_on_change(before: Rollable, after: Rollable) -> Iterator[str]:
+    """Yield how a restart, or a new template during an unfinished update, is simulated."""
     if not before.restart_is_rollout and RESTARTED in differences(before, after):
         yield "a new pod template with the same requests is rolled out"
     if before.update_state and before.templates != after.templates:
         yield f"the new template replaces the update that {before.update_state}"
 
 
-def _assumptions_about(name: str, simulated: SimulatedRollout) -> Iterator[str]:
-    """Yield the assumptions that the simulation has made about a batch scheduler's pods."""
+def _assumptions_on_batch_scheduler(name: str, simulated: SimulatedRollout) -> Iterator[str]:
+    """Yield what is assumed of the batch scheduler `name`, such as Volcano, and of its pods."""
     schedulers = simulated.world.batch_schedulers
     if any(live.pod.spec.scheduler_name == name for live in simulated.pods):
         yield (

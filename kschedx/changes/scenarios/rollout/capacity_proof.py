@@ -1,5 +1,8 @@
 """A proof, without a simulation, that every step of a rollout has enough capacity.
 
+This is a shortcut for checking many workloads at once. A rollout can get stuck if an old pod stops,
+and another pod takes the freed capacity before the replacement is scheduled.
+
 Two conditions must hold on each node that runs a pod of the workload. First, the pod's replacement
 fits the node once the pod is gone. Second, no competitor fits the node. A competitor is a
 pending pod or a hypothetical new pod (new_pods.py). The second condition is tested with all of the
@@ -53,14 +56,19 @@ class _PossibleCompetitor(Record):
     workload: Owner | None
     """The workload of a hypothetical new pod; None for a pod that is already pending."""
     rules: Rules
-    looks_elsewhere: bool
+    """The scheduler's filters, prepared for this pod. `rules.pod` is the pod itself."""
+    depends_on_other_nodes: bool
+    """Whether other nodes can decide if the pod fits a node, as with topology spread."""
 
     def is_rejected(self, node: NodeView) -> bool:
+        """Return whether the pod certainly does not fit the node."""
         if not self.rules.evaluates(node.name):
-            return True
-        if self.looks_elsewhere:
+            return True  # PreFilter has excluded the node
+        if self.depends_on_other_nodes:
+            # The other nodes change during the rollout, so only the node's own filters count.
             return self.rules.rejected_by_node_alone(node)
         try:
+            # The results are ordered, and those after NOT_CHECKED are rejections.
             return self.rules.trace(node, every=False).outcome > FilterResult.NOT_CHECKED
         except CycleError:
             return False
@@ -78,16 +86,20 @@ class CapacityProof:
         self._actors = control_plane.actors
         self._admission = Admission(snapshot, control_plane.server)
         self._state = control_plane.initial_state(snapshot)
-        self._cluster = cluster = self._state.cluster
+        cluster = self._state.cluster
+        self._cluster = cluster
         pods = [pod for node in cluster.nodes.values() for pod in node.pods]
         self._lowest_priority = min((pod.priority for pod in pods), default=0)
         """The lowest priority of any scheduled pod.
 
         A pending pod with a higher priority might be able to preempt another pod.
         """
-        uncertain = cluster.nominated or snapshot.all(ResourceQuota)
-        self._certain = not uncertain and not cluster.terminating
+        self._allows_proofs = not (
+            cluster.nominated or snapshot.all(ResourceQuota) or cluster.terminating
+        )
+        """False if the cluster has something that the proof does not cover, so that none holds."""
         self._competitors: list[_PossibleCompetitor] = []
+        # Of pending pods that the scheduler treats alike, one is enough.
         waiting = {self._scheduler.equivalence_key(pod): pod for pod in cluster.waiting.values()}
         for pod in waiting.values():
             self._add_competitor(pod, None)
@@ -95,37 +107,45 @@ class CapacityProof:
             self._add_competitor(pod, workload)
 
     def _add_competitor(self, pod: PodView, workload: Owner | None) -> None:
+        """Record the pod as a possible competitor, unless the scheduler gives it no node at all."""
         if self._scheduler.hold_verdict(pod, self._cluster) is not None:
-            return
+            return  # it is not tried, for example because of a scheduling gate
         try:
             rules = self._scheduler.rules(pod, self._cluster)
         except CycleError:
-            self._certain = False
+            self._allows_proofs = False
             return
         if rules.rejection is None:
-            self._certain = self._certain and not rules.not_checked
-            looks_elsewhere = self._scheduler.reads_beyond_node(pod, self._cluster)
-            self._competitors.append(_PossibleCompetitor(workload, rules, looks_elsewhere))
+            self._allows_proofs = self._allows_proofs and not rules.not_checked
+            depends_on_other_nodes = self._scheduler.reads_beyond_node(pod, self._cluster)
+            self._competitors.append(_PossibleCompetitor(workload, rules, depends_on_other_nodes))
 
     def proves(self, item: Rollable) -> bool:
         """Return whether the workload's rollout certainly completes.
 
-        This assumes that the new pods have the same scheduling requirements as the old ones.
+        False only means that there is no proof. The proof assumes that the new pods have the same
+        scheduling requirements as the old ones.
         """
         owner = Owner.of(item)
         pods = [live for live in self._state.store.pods_of_workload(owner) if not live.terminal]
-        if not self._certain or not pods or not item.has_simple_rollout or why_not_simulated(item):
+        if (
+            not self._allows_proofs
+            or not pods
+            or not item.has_simple_rollout
+            or why_not_simulated(item)
+        ):
             return False
         if any(self._refusals.of(item, self._admission)) or self._actors.doubt(owner):
-            return False
-        if not self._admits_alike(item, pods):
+            return False  # the API server or another component may interfere with the new pods
+        if not self._is_admitted_like_old_pods(item, pods):
             return False
         by_node: dict[str, list[PodView]] = {}
         for live in pods:
             by_node.setdefault(live.node, []).append(live.view)
-        if any(True for live in pods for _ in disks_of(live.pod, self._state.snapshot)):
-            return False  # a replacement may have to wait for the volume
-        competitors = [each for each in self._competitors if each.workload != owner]
+        disks = (disk for live in pods for disk in disks_of(live.pod, self._state.snapshot))
+        if next(disks, None) is not None:
+            return False  # a replacement may have to wait until its volume is detached
+        competitors = [other for other in self._competitors if other.workload != owner]
         return (
             len(pods) == item.desired_pods
             and all(live.ready for live in pods)
@@ -137,30 +157,47 @@ class CapacityProof:
         )
 
     def stays_up(self, item: Rollable) -> bool:
-        """Return whether a rollout that `proves` accepts keeps a pod, budgets and a majority."""
+        """Return whether enough pods stay Ready during a rollout that `proves` accepts.
+
+        Enough means at least one pod, as many as the disruption budgets need, and a majority for a
+        StatefulSet that may need a quorum.
+        """
         pods = active_pods_of(Owner.of(item), self._state.store)
-        down = len(pods) if item.recreates else item.max_unavailable_of(len(pods))
-        if not down:
+        unavailable = len(pods) if item.recreates else item.max_unavailable_of(len(pods))
+        if not unavailable:
             return True
         budgets = self._state.snapshot.all(PodDisruptionBudget)
-        specs = (budgets[key].spec for live in pods[:1] for key in self._state.budgets.of(live.pod))
-        needed = max([1, *(budget_health(spec, 0, len(pods)).desired for spec in specs)])
-        left = len(pods) - down
-        return item.replaces_pods and left >= needed and not lacks_majority(item, left, len(pods))
+        needed = 1
+        if pods:
+            for key in self._state.budgets.of(pods[0].pod):
+                needed = max(needed, budget_health(budgets[key].spec, 0, len(pods)).desired)
+        available = len(pods) - unavailable
+        return (
+            item.replaces_pods
+            and available >= needed
+            and not lacks_majority(item, available, len(pods))
+        )
 
     def needs_simulation(self, item: Rollable) -> bool:
-        """Return whether the input lacks a fact, or a stopping pod may outlast the deadline."""
+        """Return whether the rollout must be simulated even if its capacity is proved.
+
+        That is so if the snapshot lacks a fact about the new pods, or if a pod's grace period may
+        outlast the progress deadline.
+        """
         pod = next_pod_of(item, self._admission)
         deadline = item.progress_deadline
         is_slow = deadline is not None and grace_period(pod) >= deadline
         return is_slow or missing_fact(pod, item, self._state.snapshot) is not None
 
-    def _admits_alike(self, item: Rollable, pods: Sequence[LivePod]) -> bool:
-        """Return whether admission leaves the next pod with the requests and rules of the old."""
-        new = self._cluster.view(next_pod_of(item, self._admission))
-        rules = set(placement_rules(new.pod))
-        return not additions_of(new.pod) or all(
-            live.view.requests == new.requests and rules <= set(placement_rules(live.pod))
+    def _is_admitted_like_old_pods(self, item: Rollable, pods: Sequence[LivePod]) -> bool:
+        """Return whether the next pod, after admission, needs no more than the old `pods` do.
+
+        A mutating webhook may add a sidecar, for example, that the old pods do not have.
+        """
+        new_pod = self._cluster.view(next_pod_of(item, self._admission))
+        new_rules = set(placement_rules(new_pod.pod))
+        return not additions_of(new_pod.pod) or all(
+            live.view.requests == new_pod.requests and new_rules <= set(placement_rules(live.pod))
             for live in pods
         )
 
@@ -173,14 +210,15 @@ class CapacityProof:
         there, or fit there even after all of `pods` have left.
         """
         node = self._cluster.nodes[name]
-        lowest = min(other.priority for other in node.pods)
-        emptied = node.without(pods)
-        if any(c.rules.pod.priority > lowest or not c.is_rejected(emptied) for c in competitors):
-            return False
-        rules = [(pod, self._replacement_rules(pod)) for pod in pods]
+        lowest_priority = min(other.priority for other in node.pods)
+        node_without_pods = node.without(pods)
+        for competitor in competitors:
+            may_preempt = competitor.rules.pod.priority > lowest_priority
+            if may_preempt or not competitor.is_rejected(node_without_pods):
+                return False
+        replacements = [(pod, self._replacement_rules(pod)) for pod in pods]
         return all(
-            replacement is not None and replacement.fits(node, removed=(pod,))
-            for pod, replacement in rules
+            rules is not None and rules.fits(node, removed=(pod,)) for pod, rules in replacements
         )
 
     def _replacement_rules(self, pod: PodView) -> Rules | None:
@@ -189,14 +227,14 @@ class CapacityProof:
         Returns None if the rules alone do not prove where it fits. For example, they may depend on
         other nodes, or a competitor may block the replacement.
         """
-        new = self._cluster.view(pod.pod.with_spec(node_name=""))
+        replacement = self._cluster.view(pod.pod.with_spec(node_name=""))
         if (
-            self._scheduler.reads_beyond_node(new, self._cluster)
-            or self._scheduler.hold_verdict(new, self._cluster) is not None
-            or any(self._may_block(competitor, new) for competitor in self._competitors)
+            self._scheduler.reads_beyond_node(replacement, self._cluster)
+            or self._scheduler.hold_verdict(replacement, self._cluster) is not None
+            or any(self._may_block(competitor, replacement) for competitor in self._competitors)
         ):
             return None
-        rules = self._scheduler.rules_if_tried(new, self._cluster)
+        rules = self._scheduler.rules_if_tried(replacement, self._cluster)
         return None if rules is None or rules.not_checked else rules
 
     def _may_block(self, competitor: _PossibleCompetitor, pod: PodView) -> bool:
@@ -204,27 +242,33 @@ class CapacityProof:
 
         Even on a different node, `competitor` could do so through anti-affinity or preemption.
         """
-        other = competitor.rules.pod
-        evicts = other.priority > self._lowest_priority
-        if pod.pod.spec.preemption_policy == PREEMPT_NEVER and evicts:
+        competing_pod = competitor.rules.pod
+        may_preempt = competing_pod.priority > self._lowest_priority
+        if pod.pod.spec.preemption_policy == PREEMPT_NEVER and may_preempt:
+            # A victim's own replacement may take the freed capacity, and `pod` cannot preempt it.
             return True
-        terms = other.affinity.required_anti
+        terms = competing_pod.affinity.required_anti
         if not any(term.may_match(pod.namespace, pod.labels) for term in terms):
             return False
-        return evicts or not all(map(competitor.is_rejected, self._cluster.nodes.values()))
+        return may_preempt or not all(map(competitor.is_rejected, self._cluster.nodes.values()))
 
     def _can_surge(self, surge: int, pod: PodView) -> bool:
-        rules = self._replacement_rules(pod) if surge else None
+        """Return whether `surge` further pods like `pod` fit nodes that no pending pod fits."""
+        if surge == 0:
+            return True
+        rules = self._replacement_rules(pod)
         if rules is None:
-            return surge == 0
-        copy = self._cluster.view(Pod(metadata=pod.pod.metadata, spec=pod.pod.spec))
+            return False
+        surge_pod = self._cluster.view(Pod(metadata=pod.pod.metadata, spec=pod.pod.spec))
+        pending_competitors = [other for other in self._competitors if other.workload is None]
+        unplaced = surge
         for node in self._cluster.nodes.values():
-            if any(c.workload is None and not c.is_rejected(node) for c in self._competitors):
+            if any(not competitor.is_rejected(node) for competitor in pending_competitors):
                 continue  # a pending pod may take this capacity first
-            filled = node
-            while rules.fits(filled):
-                surge -= 1
-                if surge == 0:
+            filled_node = node
+            while rules.fits(filled_node):
+                unplaced -= 1
+                if unplaced == 0:
                     return True
-                filled = filled.with_pod(copy)
+                filled_node = filled_node.with_pod(surge_pod)
         return False

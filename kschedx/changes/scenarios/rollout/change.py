@@ -1,4 +1,9 @@
-"""Functions that change a workload's image, requests or replicas, and describe the difference."""
+"""Changes a workload's image, requests or replicas, and describes how two versions differ.
+
+Options such as `--image web=nginx:1.27` are turned into a changed copy of the workload, whose
+rollout is then simulated. `differences` gives phrases such as "replicas 3 -> 5" for the answer. A
+`Rollable` is a workload that has rollouts, such as a Deployment, a StatefulSet or a DaemonSet.
+"""
 
 from __future__ import annotations
 
@@ -25,12 +30,17 @@ from kschedx.model.snapshot.kinds import ROLLED_OUT
 from kschedx.model.snapshot.snapshot import Snapshot
 
 RESTARTED: Final = "restarted with the same template"
-_UNFINISHED: Final = ("ReplicaSetUpdated", "ProgressDeadlineExceeded")
+"""The phrase that `differences` returns for a restart, as with `kubectl rollout restart`."""
+_UNFINISHED_REASONS: Final = ("ReplicaSetUpdated", "ProgressDeadlineExceeded")
 """The reasons of the condition Progressing while a Deployment has not finished its rollout."""
 
 
 def rollables(snapshot: Snapshot, namespace: str | None = None) -> list[Rollable]:
-    """Return all workloads that can be rolled out, ordered by kind."""
+    """Return the workloads that can be rolled out, ordered by kind.
+
+    Those that are part of another workload are left out. A `namespace` of None means all
+    namespaces.
+    """
     items = (item for kind in ROLLED_OUT for item in snapshot.all(kind).values())
     top_level = (item for item in items if not is_part_of_workload(item))
     return [item for item in top_level if namespace in (None, item.namespace)]
@@ -42,28 +52,32 @@ def default_change(item: Rollable, snapshot: Snapshot) -> Rollable:
 
 
 def is_under_way(item: Rollable, snapshot: Snapshot) -> bool:
-    """Return whether the workload has a rollout that has begun, and that no setting holds."""
-    if item.update_state:
+    """Return whether a rollout has begun, and is not held back by a setting such as `paused`."""
+    if item.update_state:  # the status of a kind such as an Argo Rollout reports an update
         return item.is_rolling_out
     if item.paused or item.partition or not item.replaces_pods:
         return False
+    # The members are the StatefulSets through which an operator runs the workload's pods.
     for member in item.members:
         stateful_set = snapshot.get(StatefulSet, f"{item.namespace}/{member.name}")
-        if (
-            stateful_set
-            and not stateful_set.partition
-            and (revision := stateful_set.status.update_revision)
-        ):
-            found = {
-                pod.labels.get(REVISION_LABEL, revision) for pod in pods_of(snapshot, stateful_set)
-            }
-            if found - {revision}:
-                return True
-    if revisions_of(item, snapshot)[1:] and outdated(item, pods_of(snapshot, item), snapshot):
+        if stateful_set and _is_replacing_pods(stateful_set, snapshot):
+            return True
+    has_old_revision = len(revisions_of(item, snapshot)) > 1
+    if has_old_revision and outdated(item, pods_of(snapshot, item), snapshot):
         return True
-    if item.uses_replica_sets:  # its count of updated pods is also low while it scales up
-        return any(condition.reason in _UNFINISHED for condition in item.conditions)
+    if item.uses_replica_sets:
+        # A Deployment's count of updated pods is also low while it scales up, so it proves nothing.
+        return any(condition.reason in _UNFINISHED_REASONS for condition in item.conditions)
     return item.is_rolling_out
+
+
+def _is_replacing_pods(stateful_set: StatefulSet, snapshot: Snapshot) -> bool:
+    """Return whether the StatefulSet has a pod of an old revision, and no partition to keep it."""
+    newest = stateful_set.status.update_revision
+    if stateful_set.partition or not newest:
+        return False
+    pods = pods_of(snapshot, stateful_set)
+    return any(pod.labels.get(REVISION_LABEL, newest) != newest for pod in pods)
 
 
 def container_of(item: Rollable, name: str) -> Container:
@@ -72,20 +86,23 @@ def container_of(item: Rollable, name: str) -> Container:
     `name` may be empty if the pod template has only one container, or a main one.
     """
     specs = [template.spec for template in item.templates]
-    names = {c.name: c for s in specs for c in (*s.containers, *s.init_containers)}
+    containers: dict[str, Container] = {}
+    for spec in specs:
+        for container in (*spec.containers, *spec.init_containers):
+            containers[container.name] = container
     if not name and len(specs[0].containers) == 1:
         name = specs[0].containers[0].name
-    elif not name and item.main_container in names:
+    elif not name and item.main_container in containers:
         name = item.main_container
-    if name not in names:
+    if name not in containers:
         problem = f"has no container {name!r}" if name else "has several containers"
-        how = "" if name else "name one, as in --image NAME=IMAGE or --requests NAME:cpu=2; "
+        usage = "" if name else "name one, as in --image NAME=IMAGE or --requests NAME:cpu=2; "
         raise UsageError(
             "no-such-container",
             f"{item.kind_name} {item.namespace}/{item.name} {problem}",
-            hint=f"{how}containers: {', '.join(names)}",
+            hint=f"{usage}containers: {', '.join(containers)}",
         )
-    return names[name]
+    return containers[name]
 
 
 def with_container(item: Rollable, name: str, change: Callable[[Container], Container]) -> Rollable:
@@ -129,7 +146,10 @@ def with_replicas(item: Rollable, replicas: int) -> Rollable:
 
 
 def action_of(old: Rollable, new: Rollable) -> str:
-    """Return the words for a change that precede the workload's name; "" if nothing changes."""
+    """Return "a restart of", "scaling" or "the rollout of", to precede the workload's name.
+
+    Return "" if nothing changes.
+    """
     changes = differences(old, new)
     if changes == (RESTARTED,) and new.restart_is_rollout:
         return "a restart of"
@@ -143,19 +163,29 @@ def differences(old: Rollable, new: Rollable) -> tuple[str, ...]:
 
     Only the pod template and the number of replicas are compared.
     """
-    was, now = _changed_template(old, new) or (old.template, old.template)
-    scaled = [f"replicas {old.replicas} -> {new.replicas}"] if old.replicas != new.replicas else []
-    rest = _template_differences(was, now) if was != now else ()
-    phrases = (*_all_container_differences(was, now), *scaled, *rest)
-    return phrases or (("template changed",) if was != now else ())
+    old_template, new_template = _changed_template(old, new) or (old.template, old.template)
+    phrases = list(_all_container_differences(old_template, new_template))
+    if old.replicas != new.replicas:
+        phrases.append(f"replicas {old.replicas} -> {new.replicas}")
+    if old_template != new_template:
+        phrases += _template_differences(old_template, new_template)
+        if not phrases:
+            # A container has changed in a field other than its image and requests.
+            phrases.append("template changed")
+    return tuple(phrases)
 
 
 def _changed_template(old: Rollable, new: Rollable) -> tuple[PodTemplate, PodTemplate] | None:
-    """Return the first pod template that differs, as it was and as it is; None if none does."""
-    before = old.templates
-    after = new.templates
-    pairs = zip(before if len(before) == len(after) else before[:1], after, strict=False)
-    return next(((was, now) for was, now in pairs if was != now), None)
+    """Return the old and the new version of the first changed pod template; None if none is."""
+    old_templates = old.templates
+    new_templates = new.templates
+    if len(old_templates) != len(new_templates):
+        # The templates cannot be paired by position, so compare only the first of each.
+        old_templates = old_templates[:1]
+    for old_template, new_template in zip(old_templates, new_templates, strict=False):
+        if old_template != new_template:
+            return old_template, new_template
+    return None
 
 
 def _all_container_differences(old: PodTemplate, new: PodTemplate) -> Iterator[str]:
@@ -167,28 +197,35 @@ def _all_container_differences(old: PodTemplate, new: PodTemplate) -> Iterator[s
         elif name not in after:
             yield f"container {name} removed"
         else:
-            yield from _container_differences(before[name], after[name], alone=len(before) == 1)
+            yield from _container_differences(before[name], after[name], omit_name=len(before) == 1)
 
 
-def _container_differences(old: Container, new: Container, *, alone: bool) -> Iterator[str]:
-    where = "" if alone else f" of {new.name}"
+def _container_differences(old: Container, new: Container, *, omit_name: bool) -> Iterator[str]:
+    """Yield phrases on a changed image and on changed requests, such as "cpu request 1 -> 2"."""
+    of_container = "" if omit_name else f" of {new.name}"
     if old.image != new.image:
-        yield f"image{where} {old.image} -> {new.image}"
-    # A limit is the request too if none is stated.
-    requests = [{**r.limits, **r.requests} for r in (old.resources, new.resources)]
-    for resource in sorted(requests[0].keys() | requests[1].keys()):
-        was, now = (canonical_quantity(r[resource]) if resource in r else "none" for r in requests)
-        if was != now:
-            yield f"{resource} request{where} {was} -> {now}"
+        yield f"image{of_container} {old.image} -> {new.image}"
+    # Kubernetes uses the limit as the request if no request is stated.
+    old_requests = {**old.resources.limits, **old.resources.requests}
+    new_requests = {**new.resources.limits, **new.resources.requests}
+    for resource in sorted(old_requests.keys() | new_requests.keys()):
+        before = canonical_quantity(old_requests[resource]) if resource in old_requests else "none"
+        after = canonical_quantity(new_requests[resource]) if resource in new_requests else "none"
+        if before != after:
+            yield f"{resource} request{of_container} {before} -> {after}"
 
 
 def _template_differences(old: PodTemplate, new: PodTemplate) -> Iterator[str]:
-    was = old.metadata.annotations
-    now = new.metadata.annotations
-    plain = replace(new.spec, containers=old.spec.containers)
-    if now.get(RESTART_ANNOTATION) and not was.get(RESTART_ANNOTATION):
+    """Yield at most one phrase on a restart, or on changes other than images and requests."""
+    old_annotations = old.metadata.annotations
+    new_annotations = new.metadata.annotations
+    spec_with_old_containers = replace(new.spec, containers=old.spec.containers)
+    if new_annotations.get(RESTART_ANNOTATION) and not old_annotations.get(RESTART_ANNOTATION):
         yield RESTARTED
-    elif hidden := now.get(CHANGED_FIELDS):
-        yield f"{hidden} changed"
-    elif plain != old.spec or as_written(new).metadata != as_written(old).metadata:
+    elif field_names := new_annotations.get(CHANGED_FIELDS):
+        # kschedx drops fields that scheduling ignores, such as `env`, and only notes their names.
+        yield f"{field_names} changed"
+    elif (
+        spec_with_old_containers != old.spec or as_written(new).metadata != as_written(old).metadata
+    ):
         yield "template changed"

@@ -1,4 +1,10 @@
-"""Why a simulated rollout gets stuck: the cause, its rows, and the short timeline."""
+"""Explains to the user why a simulated rollout gets stuck.
+
+`DeadlockCause.summary` returns a symptom, such as "the new db-0 stays Pending", a cause, such as
+"pod report-x takes its place", and rows, which are labelled lines with the facts behind the cause.
+A competitor is a pod of another workload that takes the room which an old pod has freed. If one is
+to blame, `key_events` returns a short timeline of how that happens.
+"""
 
 from collections.abc import Iterator
 from typing import Final
@@ -28,32 +34,37 @@ from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.rollout import SimulatedRollout
 
 _MIN_KEY_EVENTS: Final = 3
-"""A shorter timeline would only repeat the verdict."""
+"""A shorter timeline is not shown, because it would only repeat the summary."""
 _MAX_KEY_EVENTS: Final = 5
 _LONG_WAIT_SECONDS: Final = 120
+"""If a competitor has been Pending for at least this long, the answer says for how long."""
 
 
 class PodNames(Record):
-    """The names of a simulated rollout's pods. Generated names mean nothing to the reader."""
+    """Names a simulated rollout's pods for the user, to whom generated names would mean nothing."""
 
     rollout: SimulatedRollout
     new_pod: NewPod | None
+    """The hypothetical extra pod that blocks the rollout; None if there is none."""
 
     def name_own_pod(self, live: LivePod) -> str:
         """Name a pod of the workload, such as "pod db-0" or "the new pod"."""
         rollout = self.rollout
-        first = rollout.world.initial.store.pods.get(live.key)
-        existed = first is not None and first.uid == live.uid
+        namesake_at_start = rollout.world.initial.store.pods.get(live.key)
+        existed = namesake_at_start is not None and namesake_at_start.uid == live.uid
         if rollout.item.has_ordinals:
-            return f"{'pod' if existed or first is None else 'the new'} {live.pod.name}"
-        is_new = live in rollout.new
-        if existed and not (is_new and rollout.old):
-            is_old = live.node and not is_new
-            return f"the old pod on {live.node}" if is_old else f"pod {live.pod.name}"
-        return "the new pod"
+            # A StatefulSet gives a replacement the name of the old pod.
+            is_replacement = namesake_at_start is not None and not existed
+            return f"the new {live.pod.name}" if is_replacement else f"pod {live.pod.name}"
+        has_new_revision = live in rollout.new
+        if not existed or (has_new_revision and rollout.old):
+            return "the new pod"
+        if live.node and not has_new_revision:
+            return f"the old pod on {live.node}"
+        return f"pod {live.pod.name}"
 
     def has_name(self, live: LivePod) -> bool:
-        """Return whether the reader knows the pod, as it has an ordinal or exists already."""
+        """Return whether the user knows the pod's name: it has an ordinal, or exists already."""
         return self.rollout.item.has_ordinals or self.rollout.world.initial.has(live)
 
     def old(self, live: LivePod) -> str:
@@ -77,77 +88,95 @@ class DeadlockCause(Record, dict=True):
 
     rollout: SimulatedRollout
     run: RolloutRun
+    """The report that was made from `rollout`."""
     new_pod: NewPod | None
+    """The hypothetical extra pod that blocks the rollout; None if there is none."""
 
     @cached_property
     def _names(self) -> PodNames:
         return PodNames(self.rollout, self.new_pod)
 
     def summary(self) -> Summary:
-        """Return the cause, with the strategy's part in it."""
+        """Return why the rollout gets stuck, and how its update strategy contributes to that."""
         if self.rollout.doubted_pods:
-            return self._no_recovery()
-        summary = self._cause()
-        is_said = any(row.label is Label.STRATEGY for row in summary.rows)
-        return summary if is_said else summary.with_rows(*self._strategy_rows())
+            return self._explain_unready_pods()
+        summary = self._explain_cause()
+        mentions_strategy = any(row.label is Label.STRATEGY for row in summary.rows)
+        return summary if mentions_strategy else summary.with_rows(*self._strategy_rows())
 
-    def _cause(self) -> Summary:
+    def _explain_cause(self) -> Summary:
+        """Explain what the rollout waits for."""
         rollout = self.rollout
-        live = self.rollout.stuck_pod
+        stuck_pod = self.rollout.stuck_pod
         if refusal := next(rollout.refusals, None):
             rows = tuple(refusal_rows(refusal))
-            is_set = isinstance(refusal, QuotaRefusal) and refusal.resource == REPLICA_SETS
-            symptom = f"its new {'ReplicaSet' if is_set else 'pod'} is refused"
+            is_replica_set = isinstance(refusal, QuotaRefusal) and refusal.resource == REPLICA_SETS
+            symptom = f"its new {'ReplicaSet' if is_replica_set else 'pod'} is refused"
             return Summary(refusal_reason(refusal), rows, symptom=symptom)
-        if live is None and (seconds := rollout.controller.aborts_after) is not None:
-            slow = f"its new pods need more than {format_duration(seconds)} to become available"
-            return Summary("it misses its progress deadline", (Row(Label.WHY, slow),))
-        if live is None:
+        if stuck_pod is None and (seconds := rollout.controller.aborts_after) is not None:
+            why = f"its new pods need more than {format_duration(seconds)} to become available"
+            return Summary("it misses its progress deadline", (Row(Label.WHY, why),))
+        if stuck_pod is None:
             return Summary("its controller does not create the next pod")
-        if not live.node:
-            summary = self._taken(live) if self._holders else self._pending(live)
-            if not self._holders and (where := self._where_it_stops(live, summary.cause)):
+        if not stuck_pod.node:
+            return self._explain_pod_without_node(stuck_pod)
+        return self._explain_pod_on_node(stuck_pod)
+
+    def _explain_pod_without_node(self, live: LivePod) -> Summary:
+        if self._blocking_competitors:
+            summary = self._explain_taken_room(live)
+        else:
+            summary = self._explain_unschedulable_pod(live)
+            if where := self._describe_progress(live, summary.cause):
                 return replace(summary, symptom=where)
-            # That a nameless pod stays Pending follows from the cause.
-            return summary if self._names.has_name(live) else replace(summary, symptom="")
+        # The symptom "the new pod stays Pending" would add nothing to the cause.
+        return summary if self._names.has_name(live) else replace(summary, symptom="")
+
+    def _explain_pod_on_node(self, live: LivePod) -> Summary:
+        """Explain a pod that has a node, but does not stop, start or become Ready."""
+        world = self.rollout.world
         name = self._names.name_own_pod(live)
         if live.terminating:
-            return Summary(f"{name} {why_not_removed(rollout.world, live)}")
-        if obstacle := rollout.world.cannot_start.get(live.uid):
+            return Summary(f"{name} {why_not_removed(world, live)}")
+        if obstacle := world.cannot_start.get(live.uid):
             return Summary(obstacle.clause, symptom=f"{name} {obstacle.predicate}")
-        for volume in rollout.blocking_volumes(live):
-            return self._volume_elsewhere(live, volume)
-        state = Row(Label.WHY, f"it {state_on_node(live, rollout.world)}")
-        return Summary(f"{name} does not become Ready", (state,))
+        if volumes := self.rollout.blocking_volumes(live):
+            return self._explain_attached_volume(live, volumes[0])
+        why = Row(Label.WHY, f"it {state_on_node(live, world)}")
+        return Summary(f"{name} does not become Ready", (why,))
 
-    def _no_recovery(self) -> Summary:
+    def _explain_unready_pods(self) -> Summary:
         """Explain a rollout that completes only if its pods that are not Ready recover."""
         pods = self.rollout.doubted_pods
         world = self.rollout.world
-        young = world.initial.unready.young
-        first = min(pods, key=lambda live: live.key in young)
-        who = inflect(len(pods), f"pod {first.pod.name} is", f"{len(pods)} of its pods are")
-        if first.key in young:
-            why = f"pod {first.pod.name} has just started, and no pod of its revision is Ready"
+        just_started = world.initial.unready.young
+        # A pod that really fails is a better example than one that has only just started.
+        example = min(pods, key=lambda live: live.key in just_started)
+        subject = inflect(len(pods), f"pod {example.pod.name} is", f"{len(pods)} of its pods are")
+        if example.key in just_started:
+            why = f"pod {example.pod.name} has just started, and no pod of its revision is Ready"
             rows = Row(Label.WHY, why), Row(Label.UNSURE, "it is stuck only if that lasts")
-            return Summary(f"{who} not Ready yet", rows)
-        why = f"pod {first.pod.name} {state_on_node(first, world)}"
+            return Summary(f"{subject} not Ready yet", rows)
+        why = f"pod {example.pod.name} {state_on_node(example, world)}"
         doubt = "it is stuck only if the new pods do not become Ready either"
-        return Summary(f"{who} not Ready now", (Row(Label.WHY, why), Row(Label.UNSURE, doubt)))
+        return Summary(f"{subject} not Ready now", (Row(Label.WHY, why), Row(Label.UNSURE, doubt)))
 
-    def _pending(self, live: LivePod) -> Summary:
+    def _explain_unschedulable_pod(self, live: LivePod) -> Summary:
+        """Explain why the scheduler finds no node for a pod, if no competitor is to blame."""
         world = self.rollout.world
         evidence = evidence_with_autoscaler(world, live)
-        if self._may_lack_only_surge(live):
+        if self._may_lack_only_surge_room(live):
             evidence = with_old_pods(evidence, world)
         summary = pending_summary(evidence, self._names.name_own_pod(live), world.initial.cluster)
-        for old in (each for each in self.rollout.not_ready if each.terminating):
-            stays = f"{self._names.name_own_pod(old)} {why_not_removed(world, old)}"
-            return summary.with_rows(Row(Label.WHY, stays))
-        return summary
+        # An old pod that never goes away may be holding the room.
+        terminating = next((pod for pod in self.rollout.not_ready if pod.terminating), None)
+        if terminating is None:
+            return summary
+        why = f"{self._names.name_own_pod(terminating)} {why_not_removed(world, terminating)}"
+        return summary.with_rows(Row(Label.WHY, why))
 
-    def _may_lack_only_surge(self, live: LivePod) -> bool:
-        """Return whether the rollout would go on if an old pod made way for the stuck one."""
+    def _may_lack_only_surge_room(self, live: LivePod) -> bool:
+        """Return whether the rollout might go on if an old pod stopped before `live` started."""
         rollout = self.rollout
         if rollout.item.one_per_node:
             return rollout.item.needs_spare_capacity
@@ -161,10 +190,13 @@ class DeadlockCause(Record, dict=True):
         )
         return self.run.wanted == 1 or not has_grown
 
-    def _volume_elsewhere(self, live: LivePod, volume: AttachedElsewhere) -> Summary:
+    def _explain_attached_volume(self, live: LivePod, volume: AttachedElsewhere) -> Summary:
+        """Explain a pod that cannot start because its volume is attached to another node."""
         claim = relative_name(volume.claim, self.rollout.owner.namespace)
-        old = {each.key for each in self.rollout.old}
-        users = ("the old pod" if key in old else self._names.other(key) for key in volume.pods)
+        old_keys = {pod.key for pod in self.rollout.old}
+        users = (
+            "the old pod" if key in old_keys else self._names.other(key) for key in volume.pods
+        )
         rows = [Row(Label.NEEDS, f"the volume of claim {claim} on {live.node}")]
         if names := join_few_names(list(dict.fromkeys(users))):
             rows.append(Row(Label.USED_BY, f"{names}, on {volume.node}"))
@@ -174,135 +206,175 @@ class DeadlockCause(Record, dict=True):
         return Summary(cause, tuple(rows), symptom=f"{self._names.name_own_pod(live)} cannot start")
 
     @cached_property
-    def _holders(self) -> list[Competitor]:
+    def _blocking_competitors(self) -> list[Competitor]:
         """The pods of other workloads that took room which the rollout had freed, and needs."""
         keys = next((wait.competitors for wait in self.run.waits if wait.competitors), ())
-        return list({c.pod: c for c in self.run.thieves if c.pod in keys}.values())
+        # `thieves` are all pods that took freed room, also room that the stuck pod does not need.
+        by_key = {thief.pod: thief for thief in self.run.thieves if thief.pod in keys}
+        return list(by_key.values())
 
-    def _taken(self, live: LivePod) -> Summary:
-        """Explain a pod that stays Pending because others take the room of an old pod."""
-        first, *more = self._holders
-        other = self._names.other(first.pod)
-        waited = first.waiting_seconds or 0
-        needs = Row(Label.NEEDS, format_requests(live.view.requests))
-        symptom = f"{self._names.name_own_pod(live)} stays Pending"
+    def _explain_taken_room(self, live: LivePod) -> Summary:
+        """Explain a pod that stays Pending because competitors take the room of an old pod."""
+        competitor, *further_competitors = self._blocking_competitors
+        name = self._names.other(competitor.pod)
+        rows = [Row(Label.NEEDS, format_requests(live.view.requests))]
         if self.new_pod is not None:
-            old = self._names.old(self._freed_for(first) or live)
-            rows: tuple[Row, ...] = (
-                needs,
-                Row(Label.WHY, f"{other} needs {first.takes}, and fits no node now"),
-                Row(Label.WHY, f"if it is created just when {old} stops, it gets {first.node}"),
-            )
-            return Summary(f"{other} could take the room of an old pod", rows)
-        is_long = waited >= _LONG_WAIT_SECONDS
-        waits = f"has been Pending for {format_roughly(waited)}" if is_long else "is Pending"
-        why = f"{other} {waits} and needs {first.takes}, so it gets {first.node} first"
-        takers = f"{other} and {format_count(len(more), 'other pod')}" if more else other
-        cause = f"{takers} {inflect(len(self._holders), 'takes', 'take')} its place"
-        rows = needs, Row(Label.WHY, why)
-        if clause := describe_outranking(self.rollout.world.store.pods[first.pod].pod, live.pod):
-            rows += (Row(Label.WHY, f"{other} {clause}"),)
+            # The competitor is hypothetical: it would have to be created at the wrong moment.
+            old_pod = self._names.old(self._pod_that_made_room(competitor) or live)
+            rows += [
+                Row(Label.WHY, f"{name} needs {competitor.takes}, and fits no node now"),
+                Row(
+                    Label.WHY,
+                    f"if it is created just when {old_pod} stops, it gets {competitor.node}",
+                ),
+            ]
+            return Summary(f"{name} could take the room of an old pod", tuple(rows))
+
+        state = "is Pending"
+        waiting_seconds = competitor.waiting_seconds or 0
+        if waiting_seconds >= _LONG_WAIT_SECONDS:
+            state = f"has been Pending for {format_roughly(waiting_seconds)}"
+        why = f"{name} {state} and needs {competitor.takes}, so it gets {competitor.node} first"
+        rows.append(Row(Label.WHY, why))
+        competing_pod = self.rollout.world.store.pods[competitor.pod].pod
+        if clause := describe_outranking(competing_pod, live.pod):
+            rows.append(Row(Label.WHY, f"{name} {clause}"))
         if self.run.has_more_competitors:
-            rows += (Row(Label.WHY, "without it, other waiting pods would take that room"),)
-        return Summary(cause, rows, symptom=symptom)
+            rows.append(Row(Label.WHY, "without it, other waiting pods would take that room"))
 
-    def _where_it_stops(self, live: LivePod, cause: str) -> str:
-        """Return on which nodes, or after how many pods, the room ends.
+        subject = name
+        if further_competitors:
+            subject += f" and {format_count(len(further_competitors), 'other pod')}"
+        cause = f"{subject} {inflect(len(self._blocking_competitors), 'takes', 'take')} its place"
+        symptom = f"{self._names.name_own_pod(live)} stays Pending"
+        return Summary(cause, tuple(rows), symptom=symptom)
 
-        Return "" at the first pod, or if `cause` names the only node.
+    def _describe_progress(self, live: LivePod, cause: str) -> str:
+        """Return how far the rollout gets: "it stops at n3", or "only 2 of its new pods fit".
+
+        `live` is the Pending pod. Return "" if that would add nothing: no new pod has a node, the
+        pod's own name shows the step, or `cause` names the DaemonSet's only stuck node.
         """
         rollout = self.rollout
         if rollout.item.one_per_node:
-            waiting = (each.pod for each in rollout.not_ready if not each.node)
+            waiting = (unready.pod for unready in rollout.not_ready if not unready.node)
             nodes = sorted(filter(None, map(target_node_of, waiting)))
             if not nodes or (len(nodes) == 1 and nodes[0] in cause):
                 return ""
             return f"it stops at {join_few_names(nodes)}"
-        count = sum(each.active and bool(each.node) for each in rollout.new)
-        if not count or live not in rollout.new or self._names.has_name(live):
+        placed_count = sum(new.active and bool(new.node) for new in rollout.new)
+        if not placed_count or live not in rollout.new or self._names.has_name(live):
             return ""
-        pods = "new pods" if self.run.end_state.replaces_pods else "pods"
-        return f"only {count} of its {pods} {inflect(count, 'fits', 'fit')}"
+        noun = "new pods" if self.run.end_state.replaces_pods else "pods"
+        return f"only {placed_count} of its {noun} {inflect(placed_count, 'fits', 'fit')}"
 
-    def _freed_for(self, competitor: Competitor) -> LivePod | None:
-        """Return the workload's last pod that stopped on the competitor's node before it came."""
-        last = None
-        for event in self._events:
+    def _pod_that_made_room(self, competitor: Competitor) -> LivePod | None:
+        """Return the workload's pod whose room the competitor took; None if there is none.
+
+        That is the last pod to stop on the competitor's node before the competitor was bound.
+        """
+        last_stopped = None
+        for event in self._events_since_change:
             if event.code == "bound" and event.pod.key == competitor.pod:
                 break
-            is_own = event.workload == self.rollout.owner
-            if event.code == "stopped" and is_own and event.node == competitor.node:
-                last = event.pod
-        return last
+            is_of_workload = event.workload == self.rollout.owner
+            if event.code == "stopped" and is_of_workload and event.node == competitor.node:
+                last_stopped = event.pod
+        return last_stopped
 
     def _strategy_rows(self) -> Iterator[Row]:
-        """Yield the setting that keeps the old pods."""
+        """Yield a row on the setting of the update strategy that keeps the old pods running."""
         rollout = self.rollout
         item = self.rollout.item
-        stuck = self.rollout.stuck_pod
-        old = sum(live.active and live != stuck for live in rollout.old)
+        stuck_pod = self.rollout.stuck_pod
+        old_count = sum(live.active and live != stuck_pod for live in rollout.old)
         step = self.run.strategy_step
         limits = item.replica_limits
-        # A pod that has a node and cannot start would be stuck with any strategy.
-        is_kept_off = stuck is not None and (not stuck.node or any(rollout.blocking_volumes(stuck)))
-        needs_room = (stuck in rollout.new and is_kept_off) or any(
-            isinstance(refusal, QuotaRefusal) and refusal.need and refusal.resource != REPLICA_SETS
-            for refusal in self.run.refusals
-        )
-        if not old:
+        needs_room = self._new_pod_needs_room()
+        if not old_count:
             return
         if item.one_per_node and item.has_simple_rollout:
             limit = item.max_unavailable_of(self.run.wanted)
             down = len(rollout.not_ready)
             if down >= limit:
-                pods = f"{format_count(down, 'pod')} {inflect(down, 'is', 'are')} down"
-                text = f"maxUnavailable {limit} lets no more old pods stop while {pods}"
-                # That a rollout ends at the first pod that does not start surprises nobody.
+                text = (
+                    f"maxUnavailable {limit} lets no more old pods stop while "
+                    f"{format_count(down, 'pod')} {inflect(down, 'is', 'are')} down"
+                )
+                # It is no surprise that a rollout ends at the first pod that does not start, so
+                # with a limit of 1, only --details shows the row.
                 yield Row(Label.STRATEGY, text, is_detail=limit == 1)
         elif step is not None and step.name and needs_room:
-            new = inflect(step.new_pods, "the new one is", f"{step.new_pods} new ones are")
-            yield Row(Label.STRATEGY, f"keeps {format_count(old, 'old pod')} until {new} Ready")
+            old_pods = format_count(old_count, "old pod")
+            new_pods_are = inflect(step.new_pods, "the new one is", f"{step.new_pods} new ones are")
+            yield Row(Label.STRATEGY, f"keeps {old_pods} until {new_pods_are} Ready")
         elif limits is not None and limits.max_unavailable and needs_room:
             yield max_unavailable_row(limits.max_unavailable)
         elif item.surge_pods and needs_room:
             yield Row(Label.STRATEGY, f"{item.why_none_unavailable}, so no old pod stops first")
 
+    def _new_pod_needs_room(self) -> bool:
+        """Return whether a new pod lacks what an old pod may hold: a node, a volume or quota."""
+        rollout = self.rollout
+        stuck_pod = rollout.stuck_pod
+        # A pod that has a node and fails for another reason would be stuck with any strategy.
+        lacks_node_or_volume = stuck_pod is not None and (
+            not stuck_pod.node or any(rollout.blocking_volumes(stuck_pod))
+        )
+        if stuck_pod in rollout.new and lacks_node_or_volume:
+            return True
+        return any(
+            isinstance(refusal, QuotaRefusal) and refusal.need and refusal.resource != REPLICA_SETS
+            for refusal in self.run.refusals
+        )
+
     # Timeline
 
     @property
-    def _events(self) -> Iterator[SimulationEvent]:
-        return iter(self.rollout.events[self.rollout.world.changes[0][1] :])
+    def _events_since_change(self) -> Iterator[SimulationEvent]:
+        """The events of the simulation from the moment when the change is applied."""
+        _, events_before_change = self.rollout.world.changes[0]
+        return iter(self.rollout.events[events_before_change:])
 
     def key_events(self) -> tuple[KeyEvent, ...]:
         """Return the last events that leave a pod Pending, if another pod takes its room.
 
-        Any other timeline would only repeat the verdict.
+        The result is empty for any other cause, where a timeline would only repeat the summary.
         """
-        stuck = self.rollout.stuck_pod
-        if stuck is None or stuck.node or self.run.is_refused or not self.run.outcome.finding:
+        stuck_pod = self.rollout.stuck_pod
+        if (
+            stuck_pod is None
+            or stuck_pod.node
+            or self.run.is_refused
+            or not self.run.outcome.finding
+        ):
             return ()
-        if not self._holders:
+        if not self._blocking_competitors:
             return ()
-        lines: dict[str, KeyEvent] = {}
-        for event in self._events:
+        by_message: dict[str, KeyEvent] = {}
+        for event in self._events_since_change:
             if event.code == "ready" and event.workload == self.rollout.owner:
-                lines.clear()  # the steps before this one went well
-            elif message := self._describe(event, stuck):
-                lines.setdefault(message, KeyEvent(event.at, message))
-        return tuple(lines.values())[-_MAX_KEY_EVENTS:] if len(lines) >= _MIN_KEY_EVENTS else ()
+                by_message.clear()  # the steps before this one went well
+            elif message := self._describe(event, stuck_pod):
+                by_message.setdefault(message, KeyEvent(event.at, message))
+        if len(by_message) < _MIN_KEY_EVENTS:
+            return ()
+        return tuple(by_message.values())[-_MAX_KEY_EVENTS:]
 
     def _describe(self, event: SimulationEvent, stuck: LivePod) -> str:
         """Describe an event, such as "db-0 is deleted on n1"; empty if the timeline omits it."""
         live = event.pod
-        is_own = event.workload == self.rollout.owner
+        is_of_workload = event.workload == self.rollout.owner
         match event.code:
-            case "deleted" if is_own and event.node:
+            case "deleted" if is_of_workload and event.node:
                 return f"{self._names.old(live)} is deleted on {event.node}"
-            case "stopped" if is_own:
+            case "stopped" if is_of_workload:
                 requests = live.view.requests
                 frees = f" and frees {format_requests(requests)}" if any(requests.values()) else ""
                 return f"{self._names.old(live)} stops on {event.node}{frees}"
-            case "bound" if any(live.key == competitor.pod for competitor in self._holders):
+            case "bound" if any(
+                live.key == competitor.pod for competitor in self._blocking_competitors
+            ):
                 return f"{self._names.other(live.key)} takes that room"
             case "unschedulable" if (live.key, live.uid) == (stuck.key, stuck.uid):
                 return f"{self._names.name_own_pod(live)} stays Pending"

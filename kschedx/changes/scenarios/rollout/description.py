@@ -1,4 +1,9 @@
-"""The report of a simulated rollout."""
+"""Turns the final state and the events of a simulated rollout into its report, a `RolloutRun`.
+
+The report says whether the rollout completes, what each stuck pod waits for, and what happens when.
+The entry point is `describe`. A competitor is a pod of another workload that takes capacity which
+the rollout has freed, such as a Pending Job's pod that gets the node of a deleted `db-0`.
+"""
 
 from __future__ import annotations
 
@@ -45,7 +50,8 @@ _SENTENCES: Final = {
     "node-added": "the autoscaler adds {node} for {name}",
     "not-woken": "the scheduler does not retry waiting pods for {name}",
 }
-_IN_TIMELINE: Final = {
+"""The timeline's message for each event code that needs only the names of the pod and its node."""
+_CODES_IN_TIMELINE: Final = {
     *_SENTENCES,
     "deleted",
     "stopped",
@@ -54,6 +60,7 @@ _IN_TIMELINE: Final = {
     "preempts",
     "backoff",
 }
+"""The codes of all events that the timeline shows."""
 _REPORTED_FOR_ALL_PODS: Final = {"arrived", "bound", "node-added", "preempts", "refused", "quota"}
 """Kinds of events that a rollout's timeline also shows for pods of other workloads."""
 
@@ -63,8 +70,9 @@ def describe(rollout: SimulatedRollout) -> RolloutRun:
     return _Description(rollout).run()
 
 
-def _verdict_on(rollout: SimulatedRollout, end_state: Outcome) -> RolloutOutcome:
+def _classify_outcome(rollout: SimulatedRollout, end_state: Outcome) -> RolloutOutcome:
     if rollout.too_little_room is not None:
+        # Not all pods were simulated, but even empty nodes would not hold them.
         return RolloutOutcome.DEADLOCK
     if rollout.world.not_checked or not rollout.world.settled or rollout.unsimulated_pods:
         return RolloutOutcome.NOT_CHECKED
@@ -74,14 +82,24 @@ def _verdict_on(rollout: SimulatedRollout, end_state: Outcome) -> RolloutOutcome
 
 
 def workload_outcome(rollout: SimulatedRollout, before: InitialState) -> Outcome:
-    """Return how far the workload gets. `before` is the cluster without the tested edits."""
+    """Return how far the workload gets, and what that costs other workloads.
+
+    `before` is the state to compare with. If a fix is being tested, it is the cluster without that
+    fix.
+    """
     reader = rollout.result.reader_since(before)
     outcome = EndState(rollout.world, rollout.owner, before, reader).outcome()
-    stop = Stop(StopCode.HELD, reason=rollout.held_by) if rollout.held_by else outcome.stop
+    stop: Stop | None
+    if rollout.complete:
+        stop = None
+    elif rollout.held_by:
+        stop = Stop(StopCode.HELD, reason=rollout.held_by)
+    else:
+        stop = outcome.stop or Stop(StopCode.STALLED)
     return replace(
         outcome,
         ready=rollout.updated,
-        stop=None if rollout.complete else stop or Stop(StopCode.STALLED),
+        stop=stop,
         displaced=displaced_pods(rollout),
         not_checked=outcome.not_checked or min(rollout.world.not_checked.values(), default=""),
     )
@@ -94,17 +112,20 @@ def displaced_pods(rollout: SimulatedRollout) -> tuple[str, ...]:
     this one.
     """
     victims = victims_of(rollout.own_events)
-    evicted = {event.pod.owner for event in rollout.own_events if event.pod.key in victims}
-    changed = set(map(Owner.of, rollout.rollout.first_changes))
+    owners_of_victims = {
+        event.pod.owner for event in rollout.own_events if event.pod.key in victims
+    }
+    changed_workloads = set(map(Owner.of, rollout.rollout.first_changes))
 
-    def displaced(live: LivePod) -> bool:
+    def is_displaced(live: LivePod) -> bool:
+        # `anyway` has the pods that would be preempted even without the rollout.
         if live.owner is None or live in rollout.pods or rollout.anyway.has(live):
             return False
-        recreated = live.owner in evicted and not rollout.world.initial.has(live)
-        return recreated or rollout.world.store.workload_of(live) in changed
+        replaces_victim = live.owner in owners_of_victims and not rollout.world.initial.has(live)
+        return replaces_victim or rollout.world.store.workload_of(live) in changed_workloads
 
     waiting = filter(None, map(rollout.world.store.pods.get, rollout.world.cluster.waiting))
-    return tuple(sorted(live.key for live in waiting if displaced(live)))
+    return tuple(sorted(live.key for live in waiting if is_displaced(live)))
 
 
 def format_requests(requests: Amounts) -> str:
@@ -115,50 +136,56 @@ def format_requests(requests: Amounts) -> str:
 
 
 class _Description:
+    """Builds the report of one simulated rollout."""
+
     def __init__(self, rollout: SimulatedRollout) -> None:
         self.rollout = rollout
         self.owner = rollout.owner
         self.world = rollout.world
         self.events = rollout.events
-        _, before = self.world.changes[0]
-        self.since_change = self.events[before:]
-        self.earlier_evictions = [e for e in self.events[:before] if e.code == "preempts"]
+        _, events_before_change = self.world.changes[0]
+        self.since_change = self.events[events_before_change:]
+        self.earlier_evictions = [
+            e for e in self.events[:events_before_change] if e.code == "preempts"
+        ]
         self.competitors = tuple(self._competitors())
 
     def run(self) -> RolloutRun:
         rollout = self.rollout
         end_state = workload_outcome(self.rollout, self.world.initial)
-        outcome = _verdict_on(rollout, end_state)
-        stuck = outcome.stops and not rollout.complete
+        outcome = _classify_outcome(rollout, end_state)
+        is_stuck = outcome.stops and not rollout.complete
         completes = outcome is RolloutOutcome.COMPLETES
-        timed = filter(self._is_own, self.events) if completes else self.events
+        # The duration of a complete rollout ends with the last event of the workload's own pods.
+        timed_events = filter(self._is_of_workload, self.events) if completes else self.events
         notes = [self._deadline_note()]
-        if stuck:
+        if is_stuck:
             notes.append(why_no_node(self.world, rollout.not_ready))
         return RolloutRun(
             outcome=outcome,
             end_state=end_state,
             old=len(rollout.old),
-            seconds=max((event.at for event in timed), default=0),
+            seconds=max((event.at for event in timed_events), default=0),
             stuck=tuple(live.key for live in rollout.not_ready),
-            reason=self._reason() if stuck else rollout.held_by,
+            reason=self._reason() if is_stuck else rollout.held_by,
             thieves=self.competitors,
-            waits=tuple(self._waits()) if stuck else (),
+            waits=tuple(self._waits()) if is_stuck else (),
             evicted=victims_of(rollout.own_events),
             timeline=tuple(self._timeline()),
             remaining={live.key: live.node for live in rollout.old},
-            room_holders=tuple(self._room_holder()) if stuck else (),
+            room_holders=tuple(self._largest_pod_in_the_way()) if is_stuck else (),
             unchanged=rollout.controller.unchanged_pods(),
             strategy_step=rollout.controller.strategy_step(),
             is_partly_simulated=bool(rollout.unsimulated_pods),
-            refusals=tuple(rollout.refusals) if stuck else (),
+            refusals=tuple(rollout.refusals) if is_stuck else (),
             notes=tuple(filter(None, notes)),
             not_checked=tuple(
                 f"{key}: {why}" for key, why in sorted(not_checked_in(self.world).items())
             ),
         )
 
-    def _is_own(self, event: SimulationEvent) -> bool:
+    def _is_of_workload(self, event: SimulationEvent) -> bool:
+        """Return whether the event is about a pod of the workload that rolls out."""
         return event.workload == self.owner
 
     def _name(self, key: str) -> str:
@@ -168,11 +195,15 @@ class _Description:
 
     def _competitors(self) -> Iterator[Competitor]:
         """Yield the pods of other workloads that took capacity freed by the rollout."""
-        freed = set()
+        freed_nodes = set()
         for event in self.events:
-            if event.code == "stopped" and self._is_own(event):
-                freed.add(event.node)
-            elif event.code == "bound" and not self._is_own(event) and event.node in freed:
+            if event.code == "stopped" and self._is_of_workload(event):
+                freed_nodes.add(event.node)
+            elif (
+                event.code == "bound"
+                and not self._is_of_workload(event)
+                and event.node in freed_nodes
+            ):
                 yield Competitor(
                     event.pod.key,
                     str(event.pod.owner or ""),
@@ -191,35 +222,60 @@ class _Description:
             return None
         return max(bound.at - bound.pod.created, 0)
 
-    def _holders(self, live: LivePod) -> tuple[str, ...]:
-        """Return the pods of other workloads that keep the pending pod `live` from a node.
+    def _blocking_competitors(self, live: LivePod) -> tuple[str, ...]:
+        """Return the keys of the competitors that keep the pending pod `live` from a node.
 
         These pods took capacity that the rollout had freed, on a node large enough for `live`.
         """
-        holders = {
-            competitor.pod: competitor.node
-            for competitor in self.competitors
-            if competitor.pod in self.world.store.pods
-            and self.world.store.pods[competitor.pod].node == competitor.node
-            and self._is_large_enough(competitor.node, live)
-        }
-        stops = [e.node for e in self.events if e.code == "stopped" and e.pod.key == live.key]
-        on_last = [pod for pod, node in holders.items() if stops and node == stops[-1]]
-        return tuple(on_last or sorted(holders))
+        node_by_competitor: dict[str, str] = {}
+        for competitor in self.competitors:
+            current = self.world.store.pods.get(competitor.pod)
+            is_still_there = current is not None and current.node == competitor.node
+            if is_still_there and self._is_large_enough(competitor.node, live):
+                node_by_competitor[competitor.pod] = competitor.node
 
-    def _room_holder(self) -> Iterator[tuple[str, str]]:
-        """Yield the pod that holds the most of what a stuck pod lacks on the node freed last."""
-        stuck = next((live for live in self.rollout.not_ready if not live.node), None)
-        freed = [e.node for e in self.events if e.code == "stopped" and self._is_own(e)]
-        if stuck is None or not freed or not self._is_large_enough(freed[-1], stuck):
+        # A StatefulSet's pod has the name of its predecessor. If competitors have taken that
+        # predecessor's node, name only them.
+        former_nodes = [
+            event.node
+            for event in self.events
+            if event.code == "stopped" and event.pod.key == live.key
+        ]
+        on_former_node = [
+            key
+            for key, node in node_by_competitor.items()
+            if former_nodes and node == former_nodes[-1]
+        ]
+        return tuple(on_former_node or sorted(node_by_competitor))
+
+    def _largest_pod_in_the_way(self) -> Iterator[tuple[str, str]]:
+        """Yield at most one (pod key, node name): the pod that is most in a Pending pod's way.
+
+        The node is the last one on which a pod of the workload has stopped. The pod belongs to
+        another workload, and requests the most of a resource that the Pending pod lacks there.
+        """
+        pending = next((live for live in self.rollout.not_ready if not live.node), None)
+        freed_nodes = [
+            e.node for e in self.events if e.code == "stopped" and self._is_of_workload(e)
+        ]
+        if (
+            pending is None
+            or not freed_nodes
+            or not self._is_large_enough(freed_nodes[-1], pending)
+        ):
             return
-        node = self.world.cluster.nodes[freed[-1]]
-        of_workload = {live.key for live in self.world.store.pods_of_workload(self.owner)}
-        others = [pod for pod in node.pods if pod.key not in of_workload]
-        for name, need in stuck.view.requests.items():
-            held = [(pod.requests[name], pod.key) for pod in others if pod.requests.get(name)]
-            if held and need > node.free(name):
-                yield max(held)[1], node.name
+        node = self.world.cluster.nodes[freed_nodes[-1]]
+        workload_keys = {live.key for live in self.world.store.pods_of_workload(self.owner)}
+        other_pods = [pod for pod in node.pods if pod.key not in workload_keys]
+        for resource, needed in pending.view.requests.items():
+            users = [
+                (pod.requests[resource], pod.key)
+                for pod in other_pods
+                if pod.requests.get(resource)
+            ]
+            if users and needed > node.free(resource):
+                _, largest_user = max(users)
+                yield largest_user, node.name
                 return
 
     def _is_large_enough(self, name: str, live: LivePod) -> bool:
@@ -233,6 +289,7 @@ class _Description:
     # Why it is stuck
 
     def _reason(self) -> str:
+        """Return a clause on why the rollout does not complete, or could not be checked."""
         rollout = self.rollout
         if rollout.too_little_room is not None:
             return too_little_room_clause(rollout.too_little_room, rollout.wanted)
@@ -260,8 +317,8 @@ class _Description:
             return f"is never removed: {self.world.initial.why_dead(live.node)}"
         if obstacle := self.world.cannot_start.get(live.uid):
             return f"{obstacle.predicate} on {live.node}: {obstacle.clause}"
-        for volume in self.rollout.blocking_volumes(live):
-            return f"cannot start on {live.node}: {volume.sentence(self.owner.namespace)}"
+        if volumes := self.rollout.blocking_volumes(live):
+            return f"cannot start on {live.node}: {volumes[0].sentence(self.owner.namespace)}"
         return "does not become Ready"
 
     def _waits(self) -> Iterator[Wait]:
@@ -270,75 +327,93 @@ class _Description:
         For example, a new pod waits for a node, and the old pods wait for that pod to become Ready.
         """
         if refusal := next(self.rollout.refusals, None):
-            new = "the next pod"
+            refused = "the next pod"
+            # If the Deployment's own request is refused, that request was for a ReplicaSet.
             if self.owner in self.world.blocked.reasons and self.rollout.item.uses_replica_sets:
-                new = "the new ReplicaSet"
-            what = "room in its quota" if isinstance(refusal, QuotaRefusal) else "admission"
-            yield Wait((new,), f"{what} ({refusal.message})")
-        stuck = self.rollout.not_ready
-        for live in stuck:
-            holders = competitors = () if live.node else self._holders(live)
-            waits_for = "room" if competitors else "a node"
-            if live.terminating:
-                waits_for = f"the kubelet of {live.node}, which does not respond"
-            elif live.node:
-                waits_for = "its containers to become Ready"
-                for volume in self.rollout.blocking_volumes(live):
-                    waits_for = f"the volume of claim {self._name(volume.claim)}"
-                    holders = volume.pods
-            yield Wait(
-                (self._name(live.key),), waits_for, tuple(map(self._name, holders)), competitors
-            )
-        if not stuck:
+                refused = "the new ReplicaSet"
+            waits_for = "room in its quota" if isinstance(refusal, QuotaRefusal) else "admission"
+            yield Wait((refused,), f"{waits_for} ({refusal.message})")
+
+        stuck_pods = self.rollout.not_ready
+        if not stuck_pods:
             return
-        first = self._name(stuck[0].key)
+        for live in stuck_pods:
+            yield self._wait_of_pod(live)
+        first_name = self._name(stuck_pods[0].key)
         item = self.rollout.item
-        old = (self._name(live.key) for live in self.rollout.old if live != stuck[0])
-        rest = tuple(sorted(old, reverse=True))
-        if rest:
-            yield Wait(rest, f"{first} to be {self.rollout.controller.awaited_state}")
+        old_names = [self._name(live.key) for live in self.rollout.old if live != stuck_pods[0]]
+        if old_names:
+            yield Wait(
+                tuple(sorted(old_names, reverse=True)),
+                f"{first_name} to be {self.rollout.controller.awaited_state}",
+            )
+        # With OrderedReady, a StatefulSet waits for the stuck pod even after a rollback.
         if item.creates_pods_in_order and not item.recreates:
-            yield Wait(("a rollback",), f"{first} too (OrderedReady)")
+            yield Wait(("a rollback",), f"{first_name} too (OrderedReady)")
+
+    def _wait_of_pod(self, live: LivePod) -> Wait:
+        """Return what a pod that is not Ready waits for, and which pods hold that."""
+        competitors = () if live.node else self._blocking_competitors(live)
+        held_by = competitors
+        waits_for = "room" if competitors else "a node"
+        if live.terminating:
+            waits_for = f"the kubelet of {live.node}, which does not respond"
+        elif live.node:
+            waits_for = "its containers to become Ready"
+            if volumes := self.rollout.blocking_volumes(live):
+                waits_for = f"the volume of claim {self._name(volumes[-1].claim)}"
+                held_by = volumes[-1].pods
+        return Wait(
+            (self._name(live.key),), waits_for, tuple(map(self._name, held_by)), competitors
+        )
 
     def _deadline_note(self) -> str:
         """Return a note about ProgressDeadlineExceeded; empty if the deadline is not missed."""
         missed = self.rollout.missed_deadline
         if missed is None:
             return ""
-        later = "it completes later" if self.rollout.complete else "Kubernetes does not roll back"
+        consequence = (
+            "it completes later" if self.rollout.complete else "Kubernetes does not roll back"
+        )
         return (
             f"at t+{format_time(missed.at)} the {self.owner.kind} reports ProgressDeadlineExceeded "
             f"(progressDeadlineSeconds: {missed.deadline_seconds}) and kubectl rollout "
-            f"status fails; {later}"
+            f"status fails; {consequence}"
         )
 
     # Timeline
 
     def _timeline(self) -> Iterator[TimelineEntry]:
         """Yield the events of the workload's pods, and those of other pods that affect them."""
-        woken = {(e.at, e.pod.key): e.facts["pods"] for e in self.events if e.code == "woken"}
-        stopped = {e.pod.uid: e.at for e in self.events if e.code == "stopped"}
-        pending = set()
+        # A "woken" event counts the pending pods that the scheduler retries after a pod stops.
+        retry_counts = {
+            (e.at, e.pod.key): e.facts["pods"] for e in self.events if e.code == "woken"
+        }
+        stop_times = {e.pod.uid: e.at for e in self.events if e.code == "stopped"}
+        reported_as_pending = set()
         # Earlier evictions explain what stops later, and who takes the room.
         for event in (*self.earlier_evictions, *self.since_change):
             key = event.pod.key
             code = event.code
-            others = code in _REPORTED_FOR_ALL_PODS or bool(event.facts.get("why"))
-            if code not in _IN_TIMELINE or not (others or self._is_own(event)):
+            # An event with a "why", such as a preempted pod's deletion, is shown for any pod too.
+            is_shown_for_any_pod = code in _REPORTED_FOR_ALL_PODS or bool(event.facts.get("why"))
+            if code not in _CODES_IN_TIMELINE or not (
+                is_shown_for_any_pod or self._is_of_workload(event)
+            ):
                 continue
             if code == "unschedulable":
                 # Only once for each pod, although the scheduler retries it.
-                if (key, event.pod.uid) in pending:
+                if (key, event.pod.uid) in reported_as_pending:
                     continue
-                pending.add((key, event.pod.uid))
-            message, detail = self._describe_event(event, woken.get((event.at, key), 0))
-            until = stopped.get(event.pod.uid) if code == "deleted" else None
+                reported_as_pending.add((key, event.pod.uid))
+            message, detail = self._describe_event(event, retry_counts.get((event.at, key), 0))
+            until = stop_times.get(event.pod.uid) if code == "deleted" else None
             yield TimelineEntry(event.at, code, key, event.node, message, detail, until)
 
-    def _describe_event(self, event: SimulationEvent, woken: int) -> tuple[str, str]:
+    def _describe_event(self, event: SimulationEvent, retry_count: int) -> tuple[str, str]:
         """Return the message and detail of an event.
 
-        `woken` is the number of pending pods that the scheduler retries because of the event.
+        `retry_count` is the number of pending pods that the scheduler retries because of the event.
         """
         name = self._name(event.pod.key)
         node = event.node
@@ -347,11 +422,11 @@ class _Description:
             case "deleted":
                 return f"{name} deleted" + (f" on {node}" if node else ""), str(facts["why"])
             case "stopped":
-                pods = format_count(woken, "waiting pod")
-                retries = f"; the scheduler retries {pods}" if woken else ""
+                pods = format_count(retry_count, "waiting pod")
+                retries = f"; the scheduler retries {pods}" if retry_count else ""
                 requests = format_requests(event.pod.view.requests)
                 return f"{name} stopped on {node}{retries}", f"frees {requests}"
-            case "bound" if self._is_own(event):
+            case "bound" if self._is_of_workload(event):
                 return f"{name} bound to {node}", ""
             case "bound":
                 return f"{name} takes {node}", self._describe_bound_pod(event)
@@ -375,5 +450,5 @@ class _Description:
         waited = self._pending_seconds(bound)
         waiting = f", waiting for {format_roughly(waited)}" if waited else ""
         if waiting and pod.created < 0 and not self.world.initial.calendar.known:
-            waiting += " or more"
+            waiting += " or more"  # the snapshot does not say when it was taken
         return f"needs {format_requests(pod.view.requests)}, priority {pod.view.priority}{waiting}"

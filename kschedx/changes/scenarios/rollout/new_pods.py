@@ -1,5 +1,8 @@
 """The search for a pod that would block a rollout if it were created during that rollout.
 
+For example, a StatefulSet deletes `db-0`. If a Deployment scales up at that moment, its new pod can
+take the freed capacity, and the new `db-0` stays Pending.
+
 Any pod could be created at any time, so the search is limited in three ways. Each simulation adds
 only one new pod, at the moment when a pod of the rollout stops. The new pod is an extra replica of
 an existing workload. It must fit no node before the rollout, so that it can only get capacity that
@@ -52,29 +55,33 @@ def extra_pods(control_plane: ControlPlane, snapshot: Snapshot) -> ExtraPods:
     """
     state = control_plane.initial_state(snapshot)
     if state.cluster not in _extra_pods_cache:
-        _extra_pods_cache[state.cluster] = _extra_pods(control_plane, state)
+        _extra_pods_cache[state.cluster] = _compute_extra_pods(control_plane, state)
     return _extra_pods_cache[state.cluster]
 
 
-def _extra_pods(control_plane: ControlPlane, state: InitialState) -> ExtraPods:
+def _compute_extra_pods(control_plane: ControlPlane, state: InitialState) -> ExtraPods:
     extra: dict[Owner, PodView] = {}
     for owner in sorted(state.store.pods.owners()):
-        live = state.store.pods[min(state.store.pods.keys_of(owner))]
+        example = state.store.pods[min(state.store.pods.keys_of(owner))]
         # One more pod would have a claim of its own, about which nothing is known.
-        has_claim = any(volume.persistent_volume_claim for volume in live.pod.spec.volumes)
-        if owner.kind not in ONE_PER_NODE and not has_claim:
-            # The pods of a ReplicaSet count for the Deployment that controls it.
-            workload = state.store.owner_of(owner) or owner
-            # Under the name of an operator's resource, a workload would compete with itself.
-            if isinstance(state.store.workloads.get(owner), Rollable):
-                workload = state.store.top_owner(owner)
-            pod = _make_extra_pod(live, workload, state)
-            if not _may_get_node(pod, control_plane, state.cluster):
-                extra.setdefault(workload, pod)
-    return dict(sorted(extra.items(), key=lambda item: (-item[1].priority, str(item[0]))))
+        has_claim = any(volume.persistent_volume_claim for volume in example.pod.spec.volumes)
+        if owner.kind in ONE_PER_NODE or has_claim:
+            continue
+        # The pods of a ReplicaSet count for the Deployment that controls it.
+        workload = state.store.owner_of(owner) or owner
+        # A StatefulSet, say, may be owned by an operator's resource. File its pod under the name
+        # that its rollout has, or it would be taken for a competitor of its own workload.
+        if isinstance(state.store.workloads.get(owner), Rollable):
+            workload = state.store.top_owner(owner)
+        pod = _make_extra_pod(example, workload, state)
+        if not _may_get_node(pod, control_plane, state.cluster):
+            extra.setdefault(workload, pod)
+    by_priority = sorted(extra, key=lambda workload: (-extra[workload].priority, str(workload)))
+    return {workload: extra[workload] for workload in by_priority}
 
 
 def _make_extra_pod(live: LivePod, workload: Owner, state: InitialState) -> PodView:
+    """Return a pending copy of the pod, under a name that no other pod has."""
     name = f"{workload.name}-new"
     while f"{workload.namespace}/{name}" in state.store.pods:
         name += "-2"
@@ -94,12 +101,13 @@ def _may_get_node(pod: PodView, control_plane: ControlPlane, cluster: ClusterVie
     if control_plane.scheduler.hold_verdict(pod, cluster) is not None:
         return True
     rules = control_plane.scheduler.rules_if_tried(pod, cluster)
-    sample = islice(cluster.nodes.values(), 0, None, 1 + len(cluster.nodes) // _SAMPLE_SIZE)
+    stride = 1 + len(cluster.nodes) // _SAMPLE_SIZE
+    sample = islice(cluster.nodes.values(), 0, None, stride)
     if rules is not None and any(map(rules.fits, sample)):
         return True
     decision = control_plane.decisions.session([pod], cluster)[pod.key]
-    evicts = decision.preemption is not None and bool(decision.preemption.nominated)
-    return bool(decision.winners or decision.unknown_reason) or evicts
+    can_preempt = decision.preemption is not None and bool(decision.preemption.nominated)
+    return bool(decision.winners or decision.unknown_reason) or can_preempt
 
 
 def search_blocking_pod(
@@ -107,25 +115,28 @@ def search_blocking_pod(
 ) -> tuple[ArrivalSearch, NewPod | None, SimulatedRollout]:
     """Search for one newly created pod that would make the rollout get stuck.
 
-    The rollout is simulated with one pod of `extra` at a time, the most harmful first. `simulated`
-    is the result of the rollout without new pods. That result is returned if no new pod blocks the
-    rollout.
+    `simulated` is the rollout without new pods. It is simulated again with one pod of `extra` at a
+    time, the most harmful first. Return what the search has covered, the blocking pod, and the
+    rollout that this pod blocks. If no pod blocks, the last two are None and `simulated`.
     """
-    owners = simulated.world.store.with_replica_sets(simulated.owner)
-    extra = {owner: pod for owner, pod in extra.items() if owner not in owners}
-    harmful, complete = _HarmfulPodSearch(simulated).search(extra) if extra else ([], True)
-    complete = complete and len(harmful) <= MAX_SIMULATED_CASES
-    cases = harmful[:MAX_SIMULATED_CASES]
-    for runs, (workload, stopping) in enumerate(cases, 1):
+    rolling_owners = simulated.world.store.with_replica_sets(simulated.owner)
+    extra = {owner: pod for owner, pod in extra.items() if owner not in rolling_owners}
+    harmful_cases: list[tuple[Owner, str]] = []
+    found_all = True
+    if extra:
+        harmful_cases, found_all = _HarmfulPodSearch(simulated).search(extra)
+    cases = harmful_cases[:MAX_SIMULATED_CASES]
+    for run_count, (workload, stopping_key) in enumerate(cases, 1):
         pod = extra[workload]
-        run = replace(simulated.rollout, arrivals={stopping: pod.pod}).simulate()
+        run = replace(simulated.rollout, arrivals={stopping_key: pod.pod}).simulate()
         if not run.succeeds and run.world.settled and not run.world.not_checked:
             needs = format_requests(pod.requests)
-            new = NewPod(pod.key, str(workload), stopping, pod.priority, needs, workload)
-            result = ArrivalSearch(len(extra), runs, complete=False, bound=MAX_SIMULATED_CASES)
-            return result, new, run
-    result = ArrivalSearch(len(extra), len(cases), complete=complete, bound=MAX_SIMULATED_CASES)
-    return result, None, simulated
+            new_pod = NewPod(pod.key, str(workload), stopping_key, pod.priority, needs, workload)
+            search = ArrivalSearch(len(extra), run_count, complete=False, bound=MAX_SIMULATED_CASES)
+            return search, new_pod, run
+    complete = found_all and len(harmful_cases) <= MAX_SIMULATED_CASES
+    search = ArrivalSearch(len(extra), len(cases), complete=complete, bound=MAX_SIMULATED_CASES)
+    return search, None, simulated
 
 
 class _HarmfulPodSearch:
@@ -135,15 +146,18 @@ class _HarmfulPodSearch:
     """
 
     def __init__(self, simulated: SimulatedRollout) -> None:
-        self._world = world = simulated.world
+        world = simulated.world
+        self._world = world
         self._pods = simulated.pods
         self._freed = [
             (old, cluster)
             for old, cluster in world.freed
             if world.store.workload_of(old) == simulated.owner
         ]
-        left = {old.node for old, _ in self._freed}
-        self._moved_to = sorted({live.node for live in self._pods} - left - {""})
+        """Each stopped pod of the workload, with the state of the cluster once it had stopped."""
+        freed_nodes = {old.node for old, _ in self._freed}
+        self._moved_to = sorted({live.node for live in self._pods} - freed_nodes - {""})
+        """The other nodes on which the workload has pods at the end."""
 
     def search(self, extra: ExtraPods) -> tuple[list[tuple[Owner, str]], bool]:
         """Return the cases in which a new pod could harm the rollout, and whether all were found.
@@ -152,18 +166,21 @@ class _HarmfulPodSearch:
         that moment. Cases that leave no capacity for the old pod's replacement come first.
         """
         blocking: list[tuple[Owner, str]] = []
-        others: list[tuple[Owner, str]] = []
-        is_enough = extra_work_limit()
+        less_harmful: list[tuple[Owner, str]] = []
+        is_over_work_limit = extra_work_limit()
         for workload, pod in extra.items():
             for old, cluster in self._freed:
                 if len(blocking) > MAX_SIMULATED_CASES:
                     return blocking, False
-                if is_enough():
-                    return [*blocking, *others], False
+                if is_over_work_limit():
+                    return [*blocking, *less_harmful], False
                 blocks = self._blocks(pod, old, cluster)
-                if blocks is not None:
-                    (blocking if blocks else others).append((workload, old.key))
-        return [*blocking, *others], len(self._world.freed) < MAX_FREED_SLOTS
+                if blocks:
+                    blocking.append((workload, old.key))
+                elif blocks is not None:
+                    less_harmful.append((workload, old.key))
+        # The simulation keeps the state of the cluster for only so many stopped pods.
+        return [*blocking, *less_harmful], len(self._world.freed) < MAX_FREED_SLOTS
 
     def _blocks(self, pod: PodView, old: LivePod, cluster: ClusterView) -> bool | None:
         """Return whether `pod` could take the capacity that the replacement of `old` needs.
@@ -179,14 +196,16 @@ class _HarmfulPodSearch:
             return None
         fitting = [node for node in nodes if rules.fits(node)]
         if not fitting:
-            evicts = any(
-                rules.fits(node, removed=lower)
-                for node in nodes
-                if (lower := _preemptible_pods(pod, node))
-            )
-            return True if evicts else None
-        replacement = self._world.scheduler.rules_if_tried(self._replacement(old, cluster), cluster)
-        return replacement is None or not all(replacement.fits(n, added=(pod,)) for n in fitting)
+            for node in nodes:
+                victims = _preemptible_pods(pod, node)
+                if victims and rules.fits(node, removed=victims):
+                    return True
+            return None
+        replacement = self._replacement(old, cluster)
+        replacement_rules = self._world.scheduler.rules_if_tried(replacement, cluster)
+        if replacement_rules is None:
+            return True
+        return not all(replacement_rules.fits(node, added=(pod,)) for node in fitting)
 
     def _replacement(self, old: LivePod, cluster: ClusterView) -> PodView:
         """Return the pod that replaces `old` in the rollout, as a pending pod.
@@ -194,8 +213,9 @@ class _HarmfulPodSearch:
         This is the new pod with the same name, if there is one. Otherwise it is any new pod of the
         workload.
         """
-        named = [live for live in self._pods if live.key == old.key] or [*self._pods, old]
-        return cluster.view(_as_pending(named[0].pod))
+        with_same_name = [live for live in self._pods if live.key == old.key]
+        candidates = with_same_name or [*self._pods, old]
+        return cluster.view(_as_pending(candidates[0].pod))
 
 
 def _preemptible_pods(pod: PodView, node: NodeView) -> tuple[PodView, ...]:

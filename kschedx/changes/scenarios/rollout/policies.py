@@ -1,5 +1,8 @@
 """Two proposed scheduler changes that aim to prevent deadlocks in StatefulSet rollouts.
 
+A StatefulSet deletes a pod before it creates the replacement, so a Pending pod of another workload
+can take the freed capacity. `compare_policies` shows if a changed scheduler would prevent that.
+
 With `hold`, the pods of a rollout are scheduled before all others. Deleting an old pod does not
 make the scheduler retry pending pods. With `reserve`, the capacity of a deleted old pod stays
 reserved until its replacement has a node.
@@ -18,6 +21,7 @@ from kschedx.replay.simulate.world import SchedulingPolicy, World
 
 
 def _has_old_revision(world: World, live: LivePod) -> bool:
+    """Return whether the pod belongs to a StatefulSet, and does not have its newest revision."""
     revisions = stateful_set_revisions(world, live.owner)
     return revisions is not None and live.revision != revisions.update
 
@@ -32,13 +36,14 @@ class Hold(SchedulingPolicy):
 
     def rank(self, world: World, pod: PodView) -> int:
         revisions = stateful_set_revisions(world, owner_of(pod.pod.metadata))
-        return 0 if revisions is not None and revisions.current != revisions.update else 1
+        is_rolling_out = revisions is not None and revisions.current != revisions.update
+        return 0 if is_rolling_out else 1  # a lower rank is scheduled first
 
     def on_removed(self, world: World, live: LivePod) -> None:
         if _has_old_revision(world, live):
             world.record("not-woken", live)
         else:
-            world.wake(live)
+            world.wake(live)  # retry the pending pods, as the real scheduler does
 
 
 class Reserve(SchedulingPolicy):
@@ -57,6 +62,7 @@ class Reserve(SchedulingPolicy):
         world.wake(live)
 
     def on_assumed(self, world: World, live: LivePod) -> None:
+        # The replacement has the old pod's name. Once it has a node, the reservation ends.
         if _reservation_key(live) in world.cluster.waiting:
             world.cluster = world.cluster.without_waiting(_reservation_key(live))
 
@@ -66,13 +72,20 @@ def _reservation_key(live: LivePod) -> str:
 
 
 def compare_policies(stuck: StuckRollout, outcome: RolloutOutcome) -> tuple[PolicyOutcome, ...]:
-    """Return the rollout's outcome under the real scheduler, `outcome`, and under each policy."""
-    compared = [PolicyOutcome("today", outcome, stuck.run.ending)]
+    """Return the rollout's outcome under the real scheduler, and under each proposed policy.
+
+    `outcome` is the one under the real scheduler, over all orders of events.
+    """
+    results = [PolicyOutcome("today", outcome, stuck.run.ending)]
+    item = stuck.item
+    # An operator's resource or a LeaderWorkerSet only runs its pods through StatefulSets.
+    is_stateful_set = item.has_ordinals and not (item.members or item.name_label)
     for policy in (Hold(), Reserve()):
-        if stuck.item.has_ordinals and not (stuck.item.members or stuck.item.name_label):
-            run = stuck.with_policy(policy).run
-            ending = outcome if run.outcome is RolloutOutcome.DEADLOCK else run.outcome
-            compared.append(PolicyOutcome(policy.name, ending, run.ending))
-        else:
-            compared.append(PolicyOutcome(policy.name, None, "only for StatefulSets"))
-    return tuple(compared)
+        if not is_stateful_set:
+            results.append(PolicyOutcome(policy.name, None, "only for StatefulSets"))
+            continue
+        run = stuck.with_policy(policy).run
+        # One stuck run cannot tell a deadlock from a risk, so the real outcome is kept.
+        policy_outcome = outcome if run.outcome is RolloutOutcome.DEADLOCK else run.outcome
+        results.append(PolicyOutcome(policy.name, policy_outcome, run.ending))
+    return tuple(results)

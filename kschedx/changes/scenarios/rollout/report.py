@@ -1,4 +1,9 @@
-"""The result types of a simulated rollout."""
+"""The result types of a simulated rollout.
+
+They answer "will this rollout finish, and if not, what does it wait for?". The main type is
+`RolloutRun`, the result for one order of events. The docstrings are published in the JSON schema. A
+field of type `Hidden` is left out of the JSON, and a `@published` method appears there as a field.
+"""
 
 from collections.abc import Mapping
 from enum import StrEnum
@@ -30,6 +35,7 @@ class RolloutOutcome(StrEnum):
 
     @property
     def finding(self) -> bool:
+        """Whether the outcome is a problem: the rollout gets stuck, or may get stuck."""
         return self in (RolloutOutcome.DEADLOCK, RolloutOutcome.AT_RISK)
 
     @property
@@ -101,9 +107,9 @@ class Wait(Record):
     @published
     def message(self) -> str:
         """The dependency as a sentence, such as "db-2 waits for room held by report-x"."""
-        held = f" held by {join_names(self.held_by)}" if self.held_by else ""
+        holders = f" held by {join_names(self.held_by)}" if self.held_by else ""
         verb = inflect(len(self.who), "waits", "wait")
-        return f"{join_names(self.who)} {verb} for {self.waits_for}{held}"
+        return f"{join_names(self.who)} {verb} for {self.waits_for}{holders}"
 
 
 class Undo(Record):
@@ -114,7 +120,10 @@ class Undo(Record):
     needs_deletion: Hidden[bool] = False
     """Whether the controller waits for the stuck pod after a rollback, until it is deleted."""
     target: Hidden[str] = ""
-    """The revision that it returns to, such as "revision 2", if the rollout is under way."""
+    """The revision to which a rollback returns, such as "revision 2".
+
+    It is empty unless the rollout is already under way in the cluster.
+    """
     abort: Hidden[str] = ""
     """A sentence on the result of the controller's own abort; empty if it does not abort."""
 
@@ -124,6 +133,7 @@ class RolloutRun(Record):
 
     outcome: RolloutOutcome
     end_state: Hidden[Outcome]
+    """How far the workload gets, and what that costs other workloads."""
     old: int
     seconds: Seconds
     """Time until the last event that involves one of the workload's pods.
@@ -135,7 +145,10 @@ class RolloutRun(Record):
     reason: str = ""
     """The reason why the rollout is stuck, or why it stops on purpose, such as at a partition."""
     thieves: tuple[Competitor, ...] = ()
-    """The pods that took the freed room. If it is stuck, a run without them has got further."""
+    """The pods of other workloads that took the room which the rollout had freed.
+
+    For a stuck rollout, they are listed only if it gets further in a simulation without such pods.
+    """
     has_more_competitors: Hidden[bool] = False
     """Whether other waiting pods would take that room if the `thieves` did not."""
     waits: tuple[Wait, ...] = ()
@@ -145,7 +158,7 @@ class RolloutRun(Record):
     remaining: Mapping[str, str] = field(default_factory=dict)
     """The node of each old pod that the rollout has not replaced by the end."""
     room_holders: Hidden[tuple[tuple[str, str], ...]] = ()
-    """The other pod that holds the most of what the stuck pod lacks, with the node."""
+    """At most one (pod, node): another workload's pod that holds what the Pending pod lacks."""
     undo: Undo | None = None
     notes: tuple[str, ...] = ()
     """Further remarks, such as a missed progress deadline or why the autoscaler adds no node."""
@@ -153,7 +166,7 @@ class RolloutRun(Record):
     unchanged: Hidden[int] = 0
     """Number of pods to which the change does not apply.
 
-    They count as updated, but are no steps.
+    They count as updated, but do not count as steps of the rollout.
     """
     strategy_step: StrategyStep | None = None
     """The step that an Argo Rollout has reached, and its peak need; null for other kinds."""
@@ -162,7 +175,10 @@ class RolloutRun(Record):
     is_refused: Hidden[bool] = False
     """Whether the API server refuses the template itself, so that nothing rolls out."""
     is_partly_simulated: Hidden[bool] = False
-    """Whether all simulated pods have nodes, so that the step at which it stops is not known."""
+    """Whether the workload wants more pods than are simulated, and all simulated ones have nodes.
+
+    The step at which the rollout would stop is then not known.
+    """
     refusals: Hidden[tuple[CreationRefusal, ...]] = ()
     """The reasons why the API server refuses the next pod or ReplicaSet of a stuck rollout."""
 
@@ -199,10 +215,12 @@ class RolloutRun(Record):
 
     @property
     def steps(self) -> int:
+        """The number of pods that the rollout has to update."""
         return self.wanted - self.unchanged
 
     @property
     def named_step(self) -> str:
+        """The canary step that was reached, such as "step 2 of 4 (setWeight 50)"; else empty."""
         return self.strategy_step.name if self.strategy_step is not None else ""
 
     @property
@@ -228,17 +246,20 @@ class RolloutRun(Record):
 
     @property
     def ending(self) -> str:
+        """The reason why the rollout does not complete, after its step if it is not on purpose."""
         return self.step_and_reason if self.outcome.stops else self.reason
 
     @property
     def step_and_reason(self) -> str:
         """The step at which the rollout stops and the reason, such as "step 1 of 3: ..."."""
-        return f"{self.named_step or f'step {self.step} of {self.steps}'}: {self.reason}"
+        step = self.named_step or f"step {self.step} of {self.steps}"
+        return f"{step}: {self.reason}"
 
     @published
     def step(self) -> int:
         """The step at which the rollout stops, counted from 1. Each step updates one pod."""
-        return min(max(self.updated - self.unchanged, 0) + 1, self.steps)
+        finished_steps = max(self.updated - self.unchanged, 0)
+        return min(finished_steps + 1, self.steps)
 
 
 class PolicyOutcome(Record):
@@ -275,6 +296,7 @@ class Search(Record):
 
     @property
     def orders(self) -> str:
+        """The number of runs in words, such as "3 orders of events"."""
         return f"{format_count(self.runs, 'order')} of events"
 
     @published
@@ -338,8 +360,8 @@ class ArrivalSearch(Record):
         """A sentence that says which new pods were taken into account."""
         if not self.workloads:
             return "no other workload would create a pod that needs the freed room"
-        pods = f"new pods of {format_count(self.workloads, 'workload')} would need the freed room"
+        text = f"new pods of {format_count(self.workloads, 'workload')} would need the freed room"
         if self.complete and not self.runs:
-            return f"{pods}, but none could stop the rollout"
-        more = "" if self.complete else ", and more are possible"
-        return f"{pods}: {format_count(self.runs, 'case')} simulated{more}"
+            return f"{text}, but none could stop the rollout"
+        text += f": {format_count(self.runs, 'case')} simulated"
+        return text if self.complete else f"{text}, and more are possible"

@@ -1,4 +1,9 @@
-"""StuckRollout: a rollout that gets stuck, its rollback, and the pod that it waits for."""
+"""Examines a simulated rollout that gets stuck: who is to blame, and would a rollback help?
+
+Each question is answered by simulating the rollout again with one difference. For example, a pod of
+another workload may have taken the room that an old pod freed. Such a pod is called a competitor,
+and is blamed only if the rollout gets further when that pod stays Pending.
+"""
 
 from __future__ import annotations
 
@@ -30,22 +35,23 @@ if TYPE_CHECKING:
 
 
 class StuckRollout(Record, dict=True):
-    """A simulated rollout in the order of events in which it gets stuck."""
+    """A simulated rollout in its worst order of events, in which it usually gets stuck."""
 
     worst: SimulatedRollout
     new_pod: NewPod | None = None
     """The hypothetical new pod that blocks the rollout; None if it gets stuck without one."""
     tests_blame: bool = False
-    """Whether `run` names only competitors without which it gets further. That costs a run."""
+    """Whether `run` blames competitors only after a test, which costs further simulations."""
 
     @cached_property
     def run(self) -> RolloutRun:
+        """The report of `worst`."""
         run = describe(self.worst)
         return _with_tested_blame(self.worst, run) if self.tests_blame else run
 
     @cached_property
     def pending(self) -> Investigation | None:
-        """The investigation of the new pod that stays Pending; None if the rollout has none."""
+        """The analysis of why a new pod stays Pending; None if no new pod does."""
         from kschedx.diagnosis.explain.investigation import investigate
 
         live = self.worst.stuck_pod
@@ -55,51 +61,61 @@ class StuckRollout(Record, dict=True):
 
     @property
     def item(self) -> Rollable:
+        """The first version of the workload that is applied."""
         return self.worst.rollout.steps[0]
 
     @property
     def cluster(self) -> ClusterView:
+        """The cluster before the rollout."""
         return self.worst.world.initial.cluster
 
     @property
     def pod(self) -> Pod:
+        """A pod made from the template of the last version that is applied."""
         item = self.worst.rollout.steps[-1]
         return pod_from_template(item.template, item, item.name, {}, "")
 
     @property
     def changes_workload(self) -> bool:
-        """Whether the rollout is more than a restart of what the cluster has."""
+        """Whether the rollout creates or changes the workload, and does not just restart it."""
         stored = as_rollable(self.worst.world.initial.store.workloads.get(self.worst.owner))
         return stored is None or differences(stored, self.worst.item) not in ((), (RESTARTED,))
 
     def belongs_to_workload(self, owner: Owner | None) -> bool:
+        """Return whether `owner` is the workload that rolls out, or one of its ReplicaSets."""
         return owner in self.worst.world.store.with_replica_sets(self.worst.owner)
 
     def with_policy(self, policy: SchedulingPolicy) -> StuckRollout:
-        """Simulate it with another scheduler, in its own order and the least favourable."""
+        """Simulate the rollout again with a changed scheduler.
+
+        The same order of events is tried first. If the rollout then succeeds, the least favourable
+        order is returned instead.
+        """
         rollout = replace(self.worst.rollout, policy=policy)
         choices = self.worst.choices
-        again = rollout.simulate(choices.repeat())
-        if again.succeeds and not choices.least_favourable:
-            again = rollout.simulate()
-        return StuckRollout(again)
+        simulated = rollout.simulate(choices.repeat())
+        if simulated.succeeds and not choices.least_favourable:
+            simulated = rollout.simulate()
+        return StuckRollout(simulated)
 
     def simulate_undo(self, old: Rollable) -> Undo | None:
         """Simulate a rollback to the template of `old` after the rollout got stuck.
 
-        If `old` is in a rollout itself, the rollback returns to the revision before that.
+        `old` is the workload as the cluster has it. If it is in a rollout itself, the rollback
+        returns to the revision before that. Returns None if the template did not change or the
+        result is unknown.
+
         With podManagementPolicy OrderedReady, a rollback usually does not help. The StatefulSet
-        waits for the stuck pod before it looks at revisions (kubernetes#67250). Returns None if the
-        template did not change or the result is unknown.
+        waits for the stuck pod before it looks at revisions (kubernetes#67250).
         """
         if (seconds := self.worst.controller.aborts_after) is not None:
             return self._simulate_abort(seconds)
         rollout = self.worst.rollout
-        last = rollout.steps[-1]
-        target = ""
-        before = self.worst.world.initial.store.pods_of_workload(self.worst.owner)
-        if old.members and not all(live.node for live in before):
+        pods_at_start = self.worst.world.initial.store.pods_of_workload(self.worst.owner)
+        if old.members and not all(live.node for live in pods_at_start):
             return None  # its operator may be in a rollout, and the spec before that is unknown
+
+        target = ""
         if is_under_way(old, rollout.snapshot) and not old.update_state:
             previous = previous_revision(old, rollout.snapshot)
             if previous is None or not template_of_revision(previous).spec.containers:
@@ -107,44 +123,62 @@ class StuckRollout(Record, dict=True):
             number = revision_number(previous)
             target = f"revision {number}" if number else "the previous revision"
             old = old.with_template(template_of_revision(previous))
-        if (
-            last.templates == old.templates
-            or last.with_templates_of(old).templates != old.templates
-        ):
+
+        latest = rollout.steps[-1]
+        if latest.templates == old.templates:
             return None
-        # Annotations stand for the fields of the template that its type lacks.
-        metadata = replace(last.metadata, annotations=old.metadata.annotations)
-        steps = (*rollout.steps, replace(last.with_templates_of(old), metadata=metadata))
-        undone = replace(rollout, steps=steps).simulate(self.worst.choices.repeat())
-        is_restart = not target and differences(old, last) == (RESTARTED,)
-        undoing = "undoing the restart" if is_restart else "restoring the old template"
-        if undone.succeeds:
-            return Undo(helps=True, message=f"{undoing} lets it complete again", target=target)
+        restored = latest.with_templates_of(old)
+        if restored.templates != old.templates:
+            return None  # the old templates cannot be put back into this version
+        # kschedx keeps some fields of a template in annotations, so those are restored too.
+        metadata = replace(latest.metadata, annotations=old.metadata.annotations)
+        steps = (*rollout.steps, replace(restored, metadata=metadata))
+        rolled_back = replace(rollout, steps=steps).simulate(self.worst.choices.repeat())
+
+        is_restart = not target and differences(old, latest) == (RESTARTED,)
+        action = "undoing the restart" if is_restart else "restoring the old template"
+        if rolled_back.succeeds:
+            return Undo(helps=True, message=f"{action} lets it complete again", target=target)
+        return self._explain_failed_undo(rolled_back, old, action, target)
+
+    def _explain_failed_undo(
+        self, rolled_back: SimulatedRollout, old: Rollable, action: str, target: str
+    ) -> Undo | None:
+        """Explain why the rollback to `old` gets stuck too; None if that is not certain.
+
+        `action` names the rollback in the message, and `target` is the value of `Undo.target`.
+        """
         # With an unfinished update, `old` is not the stable version to which users would return.
-        if undone.world.not_checked or old.update_state:
+        if rolled_back.world.not_checked or old.update_state:
             return None
-        reason = describe(undone).reason
-        waits = bool(undone.not_ready) and undone.not_ready[0] in undone.old
-        if not (waits and old.has_ordinals) and rollout.changes_other_objects(self.worst.result):
-            return None  # a rollback of the whole change would restore these too
-        if waits:
-            # Its controller waits for it instead of replacing it.
-            key = undone.not_ready[0].key
-            pods = undone.result.continue_with(DeletePods((key,)), Settle()).world.store.pods
-            waits = key not in pods or bool(pods[key].node)
-            need = "be deleted by hand, or get room" if waits else "get room"
-            reason = f"{relative_name(key, old.namespace)} must {need}"
-        message = f"{undoing} does not help: {reason}"
-        return Undo(helps=False, message=message, needs_deletion=waits, target=target)
+        reason = describe(rolled_back).reason
+        # After the rollback, the "old" pods are those of the revision that got stuck.
+        not_ready = rolled_back.not_ready
+        keeps_stuck_pod = bool(not_ready) and not_ready[0] in rolled_back.old
+        is_stuck_stateful_set = keeps_stuck_pod and old.has_ordinals
+        if not is_stuck_stateful_set and self.worst.rollout.changes_other_objects(
+            self.worst.result
+        ):
+            return None  # a rollback of the whole change would restore those objects too
+
+        needs_deletion = False
+        if keeps_stuck_pod:
+            # The controller waits for the pod instead of replacing it. See if deleting it helps.
+            key = not_ready[0].key
+            pods = rolled_back.result.continue_with(DeletePods((key,)), Settle()).world.store.pods
+            needs_deletion = key not in pods or bool(pods[key].node)
+            remedy = "be deleted by hand, or get room" if needs_deletion else "get room"
+            reason = f"{relative_name(key, old.namespace)} must {remedy}"
+        message = f"{action} does not help: {reason}"
+        return Undo(helps=False, message=message, needs_deletion=needs_deletion, target=target)
 
     def _simulate_abort(self, seconds: int) -> Undo:
         """Simulate the abort that the controller starts after `seconds` without progress."""
-        after = replace(self.worst.rollout, through_abort=True).simulate(
-            self.worst.choices.repeat()
-        )
-        ready = sum(live.active and live.ready for live in after.old)
-        helps = ready >= after.wanted
-        result = "all old pods run" if helps else f"only {ready} of {after.wanted} old pods run"
+        rollout = replace(self.worst.rollout, through_abort=True)
+        aborted = rollout.simulate(self.worst.choices.repeat())
+        ready = sum(live.active and live.ready for live in aborted.old)
+        helps = ready >= aborted.wanted
+        result = "all old pods run" if helps else f"only {ready} of {aborted.wanted} old pods run"
         message = (
             f"after {format_duration(seconds)} without progress it is aborted "
             f"(progressDeadlineAbort), and then {result}"
@@ -153,20 +187,25 @@ class StuckRollout(Record, dict=True):
 
 
 def _with_tested_blame(rollout: SimulatedRollout, run: RolloutRun) -> RolloutRun:
-    """Return the run without its competitors, if the room is not there even without them.
+    """Return the report `run`, with its competitors kept only if they are really to blame.
 
-    If it is there only without further waiting pods, the run says so.
+    They are to blame if the rollout gets further without them. If it only gets further when the
+    pods of all other workloads stay Pending, the competitors are kept and `has_more_competitors` is
+    set.
     """
-    keys = {key for wait in run.waits for key in wait.competitors}
-    if not keys:
+    competitor_keys = {key for wait in run.waits for key in wait.competitors}
+    if not competitor_keys:
         return replace(run, thieves=()) if run.outcome.finding else run
     store = rollout.world.store
-    suspects = {_workload(rollout.world, store.pods[key]) for key in keys}
-    if gets_further_without(rollout, suspects.__contains__):
+    competing_workloads = {
+        _workload_or_bare_pod(rollout.world, store.pods[key]) for key in competitor_keys
+    }
+    if gets_further_without(rollout, lambda owner: owner in competing_workloads):
         return run
-    subjects = rollout.world.subjects
-    if gets_further_without(rollout, lambda owner: owner not in subjects):
+    changed_workloads = rollout.world.subjects
+    if gets_further_without(rollout, lambda owner: owner not in changed_workloads):
         return replace(run, has_more_competitors=True)
+    # The pod would get no node even with the room to itself.
     waits = (
         replace(wait, waits_for="a node", held_by=(), competitors=()) if wait.competitors else wait
         for wait in run.waits
@@ -175,15 +214,19 @@ def _with_tested_blame(rollout: SimulatedRollout, run: RolloutRun) -> RolloutRun
 
 
 def gets_further_without(rollout: SimulatedRollout, is_left_out: Callable[[Owner], bool]) -> bool:
-    """Return whether more pods are updated if the waiting pods of these workloads get no node."""
+    """Return whether more pods are updated if the pods of some workloads stay Pending.
+
+    `is_left_out` returns True for those workloads.
+    """
 
     def is_held_back(world: World, live: LivePod) -> bool:
-        return is_left_out(_workload(world, live))
+        return is_left_out(_workload_or_bare_pod(world, live))
 
     plan = replace(rollout.rollout, is_held_back=is_held_back)
-    without = plan.simulate(rollout.choices.repeat())
-    return without.succeeds or without.updated > rollout.updated
+    simulated = plan.simulate(rollout.choices.repeat())
+    return simulated.succeeds or simulated.updated > rollout.updated
 
 
-def _workload(world: World, live: LivePod) -> Owner:
+def _workload_or_bare_pod(world: World, live: LivePod) -> Owner:
+    """Return the pod's workload. A pod without a controller is its own workload."""
     return world.store.workload_of(live) or Owner(BARE_POD, live.pod.namespace, live.pod.name)

@@ -1,8 +1,12 @@
-"""The summary of a simulated rollout: its cause, its harm, and the state in which it ends."""
+"""Puts the result of a simulated rollout into words for the user.
+
+The result is a `Summary`. Its symptom and cause say what gets stuck and why. Its rows are labelled
+lines with further facts, such as "Harm: ..." or "Strategy: ...". Its outlook describes the state in
+which the rollout ends, such as "The 3 old pods keep serving."
+"""
 
 from collections import Counter
 from collections.abc import Iterable, Iterator
-from itertools import islice
 
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import format_count, inflect, join_few_names
@@ -25,18 +29,23 @@ from kschedx.replay.simulate.rollout import SimulatedRollout
 
 
 class RolloutSummarizer(Record, dict=True):
-    """Summarizes the worst of a rollout's simulations."""
+    """Summarizes a rollout that was simulated in several orders of events, from the worst run."""
 
     rollout: SimulatedRollout
+    """The worst run."""
     run: RolloutRun
+    """The report that was made from `rollout`."""
     outcome: RolloutOutcome
-    """The verdict over all orders of events."""
+    """The outcome over all orders of events, which can differ from `run.outcome`."""
     effects: tuple[Effect, ...]
+    """What the whole change does to the Ready pods of each workload."""
     new_pod: NewPod | None = None
+    """The hypothetical extra pod that would block the rollout; None if there is none."""
     replicas_drop: bool = False
-    """Whether the apply lowers the replicas until an autoscaler raises them."""
+    """Whether applying the change lowers the replicas, until an autoscaler raises them again."""
 
     def summary(self) -> Summary:
+        """Return the explanation of the outcome, followed by rows on harm, strategy and doubts."""
         if self.run.is_refused:
             cause = DeadlockCause(self.rollout, self.run, None).summary().cause
             return Summary(cause, outlook="No pod is replaced.", symptom="its template is invalid")
@@ -46,25 +55,28 @@ class RolloutSummarizer(Record, dict=True):
             summary = Summary(self.run.reason, symptom="not all of its pods get a node")
         elif self.outcome.finding:
             summary = DeadlockCause(self.rollout, self.run, self.new_pod).summary()
-            summary = replace(summary, outlook=" ".join((*self._serving(), *self._rollback())))
+            sentences = [*self._describe_serving_pods(), *self._describe_rollback()]
+            summary = replace(summary, outlook=" ".join(sentences))
         elif self.outcome is RolloutOutcome.HELD:
-            summary = self._held()
+            summary = self._explain_hold()
         else:
-            summary = self._completes().with_rows(*self._room())
-        summary = replace(summary, dips=(*self._dip(),))
-        return summary.with_rows(*self._other_harm(), *self._method_rows(), *self._doubts())
+            summary = self._describe_completion().with_rows(*self._room_rows())
+        summary = replace(summary, dips=tuple(self._dip_rows()))
+        return summary.with_rows(*self._harm_rows(), *self._method_rows(), *self._doubt_rows())
 
     @property
     def _name(self) -> ObjectName:
         return ObjectName(*self.rollout.owner)
 
     @cached_property
-    def _words(self) -> Naming:
+    def _naming(self) -> Naming:
+        """The context for naming objects, in which the workload's namespace is implied."""
         return Naming(self.rollout.world.initial.cluster, self.rollout.owner.namespace)
 
-    # Outcomes
+    # The parts for each outcome
 
-    def _held(self) -> Summary:
+    def _explain_hold(self) -> Summary:
+        """Explain a rollout that waits for something outside, or stops on purpose."""
         run = self.run
         if wait := self.rollout.lasting_wait:
             outlook = f"The new pods fit, so it can go on once {wait.until}."
@@ -74,53 +86,72 @@ class RolloutSummarizer(Record, dict=True):
         )
         return Summary(run.reason, outlook=outlook, symptom="that is on purpose")
 
-    def _completes(self) -> Summary:
+    def _describe_completion(self) -> Summary:
+        """Return what is worth saying about a rollout that completes, which may be nothing."""
         end_state = self.run.end_state
         if typo := why_without_pods(self.rollout):
             return Summary(rows=(Row(Label.WHY, typo),))
         if not _touches_pods(self.rollout):
             return Summary(outlook="No running pod has to be replaced.")
-        is_in_table = has_table(self.effects) or 2 * end_state.ready_after < end_state.ready_before
-        is_known = self.rollout.owner not in self.rollout.world.starts.doubts
-        if end_state.ready_after != end_state.ready_before and is_known and not is_in_table:
-            pods = format_count(end_state.ready_after, "Ready pod")
-            return Summary(outlook=f"{self._name} goes from {end_state.ready_before} to {pods}.")
 
-        return Summary()
+        before = end_state.ready_before
+        after = end_state.ready_after
+        # The numbers are already in the answer if it has a table of Ready pods, or reports the loss
+        # of more than half of the pods.
+        is_reported_elsewhere = has_table(self.effects) or 2 * after < before
+        may_not_start = self.rollout.owner in self.rollout.world.starts.doubts
+        if after == before or may_not_start or is_reported_elsewhere:
+            return Summary()
+        pods = format_count(after, "Ready pod")
+        return Summary(outlook=f"{self._name} goes from {before} to {pods}.")
 
-    def _room(self) -> Iterator[Row]:
-        """Yield the room that is left after a change that adds pods or requests."""
+    def _room_rows(self) -> Iterator[Row]:
+        """Yield rows on the room that is left after a change that adds pods or requests."""
         rollout = self.rollout
-        before = active_pods_of(rollout.owner, rollout.world.initial.store)
-        placed = [live for live in rollout.new if live.node]
-        grows = len(placed) > len(before) or _requests(placed) - _requests(before)
+        old_pods = active_pods_of(rollout.owner, rollout.world.initial.store)
+        new_pods = [live for live in rollout.new if live.node]
+        # Subtracting Counters keeps only the resources whose total has grown.
+        grows = len(new_pods) > len(old_pods) or _total_requests(new_pods) - _total_requests(
+            old_pods
+        )
         if grows and not harmed_effects(self.effects):
-            yield from room_rows(rollout.world, placed[-1])
+            yield from room_rows(rollout.world, new_pods[-1])
 
-    def _serving(self) -> Iterator[str]:
-        """Yield a sentence on the pods of a stuck rollout, unless it has lost some."""
+    def _describe_serving_pods(self) -> Iterator[str]:
+        """Yield a sentence on the pods that still serve while the rollout is stuck.
+
+        Yield nothing if no old pod is Ready, or if the workload has lost Ready pods.
+        """
         end_state = self.run.end_state
-        old = sum(live.active and live.ready for live in self.rollout.old)
-        if not old or self._ends_lower:
+        old_count = sum(live.active and live.ready for live in self.rollout.old)
+        if not old_count or self._is_stuck_with_fewer_pods:
             return
-        if old == end_state.ready_after:
-            yield inflect(old, "The old pod keeps serving.", f"The {old} old pods keep serving.")
+        if old_count == end_state.ready_after:
+            yield inflect(
+                old_count, "The old pod keeps serving.", f"The {old_count} old pods keep serving."
+            )
         else:
-            yield f"{end_state.ready_after} pods keep serving, {old} of them with the old revision."
+            yield (
+                f"{end_state.ready_after} pods keep serving, "
+                f"{old_count} of them with the old revision."
+            )
 
-    def _rollback(self) -> Iterator[str]:
+    def _describe_rollback(self) -> Iterator[str]:
+        """Yield a sentence on whether a rollback would help, if one was simulated."""
         undo = self.run.undo
-        live = self.rollout.stuck_pod
+        stuck_pod = self.rollout.stuck_pod
         if undo is None:
             return
-        rollback = f"A rollback{undo.target and f' to {undo.target}'}"
+        rollback = f"A rollback to {undo.target}" if undo.target else "A rollback"
+        # If another pod has taken the room, deleting the stuck pod does not bring it back.
         has_room = not any(wait.competitors for wait in self.run.waits)
         if undo.abort:
             yield undo.abort
-        elif undo.helps and undo.target:  # before it is under way, there is nothing to roll back
+        elif undo.helps and undo.target:
+            # Without a target, the rollout has not begun, so there is nothing to roll back yet.
             yield f"{rollback} would work."
-        elif undo.needs_deletion and live and has_room and self.rollout.item.has_ordinals:
-            yield f"{rollback} alone would not help: you must also delete {live.pod.name}."
+        elif undo.needs_deletion and stuck_pod and has_room and self.rollout.item.has_ordinals:
+            yield f"{rollback} alone would not help: you must also delete {stuck_pod.pod.name}."
         elif not undo.helps:
             yield f"{rollback} would not help."
 
@@ -128,37 +159,42 @@ class RolloutSummarizer(Record, dict=True):
 
     @cached_property
     def _own_effect(self) -> Effect:
-        own = (each for each in self.effects if each.owner == self.rollout.owner)
-        return next(own, None) or self.rollout.result.reader.effect(self.rollout.owner)
+        """What the change does to the Ready pods of the workload that rolls out."""
+        matching = (effect for effect in self.effects if effect.owner == self.rollout.owner)
+        return next(matching, None) or self.rollout.result.reader.effect(self.rollout.owner)
 
     @property
-    def _ends_lower(self) -> bool:
+    def _is_stuck_with_fewer_pods(self) -> bool:
         return self.outcome.stops and self._own_effect.is_short
 
-    def _displaced(self) -> Iterator[Row]:
-        """Yield the Pending pods of the workloads that change together with this one."""
+    def _displacement_rows(self) -> Iterator[Row]:
+        """Yield a row on the Pending pods of other workloads that the same change updates."""
         world = self.rollout.world
         displaced = world.store.pods.with_keys(self.run.end_state.displaced)
         if pods := [live for live in displaced if world.store.workload_of(live) in world.subjects]:
-            names = name_pods(pods, world, self._words.namespace)
+            names = name_pods(pods, world, self._naming.namespace)
             text = f"{names} {inflect(len(pods), 'stays', 'stay')} Pending"
-            # Beside a stuck rollout, the card names the other stuck workloads as risks.
+            # If this rollout is stuck too, the answer already lists the other stuck workloads.
             yield Row(Label.HARM, text, is_detail=self.outcome.finding)
 
-    def _dip(self) -> Iterator[Row]:
-        """Yield a passing drop in Ready pods."""
-        own = self._own_effect
-        if own.lowest.min == own.lowest.max and 0 < own.lowest.min < own.after.min:
-            dip = Dip.of(replace(self.run.end_state, lowest_ready=own.lowest.min), self._words)
-            yield from [dip.row] if dip and not self.replicas_drop else []
+    def _dip_rows(self) -> Iterator[Row]:
+        """Yield a row if the workload has fewer Ready pods for a time, but never none."""
+        effect = self._own_effect
+        lowest = effect.lowest.min
+        is_same_in_all_orders = lowest == effect.lowest.max
+        if is_same_in_all_orders and 0 < lowest < effect.after.min:
+            dip = Dip.of(replace(self.run.end_state, lowest_ready=lowest), self._naming)
+            if dip and not self.replicas_drop:
+                yield dip.row
 
-    def _other_harm(self) -> Iterator[Row]:
+    def _harm_rows(self) -> Iterator[Row]:
+        """Yield rows on preempted and displaced pods, and on the risk of staying stuck."""
         rollout = self.rollout
-        stuck = self.rollout.stuck_pod
-        yield from preemption_rows(self.run.end_state, self._words)
-        yield from self._displaced()
-        is_pending = self.outcome.stops and stuck is not None and not stuck.node
-        has_old_pods = self.run.old > 1 or stuck in rollout.old
+        stuck_pod = self.rollout.stuck_pod
+        yield from preemption_rows(self.run.end_state, self._naming)
+        yield from self._displacement_rows()
+        is_pending = self.outcome.stops and stuck_pod is not None and not stuck_pod.node
+        has_old_pods = self.run.old > 1 or stuck_pod in rollout.old
         if is_pending and has_old_pods and (risk := rollout.controller.risk_when_stuck()):
             yield Row(Label.HARM, risk)
 
@@ -166,12 +202,12 @@ class RolloutSummarizer(Record, dict=True):
         """Yield what the rollout needs, how it replaces pods, and what delays it."""
         step = self.run.strategy_step
         counts = event_counts(self.rollout)
-        if added := growth(self.run.end_state):
-            text = f"{added}, and until then a pod is Pending"
+        if scale_up := growth(self.run.end_state):
+            text = f"{scale_up}, and until then a pod is Pending"
             yield Row(Label.AUTOSCALER, text, is_replayed=True)
         if step is not None and step.name and step.peak_pods > self.run.wanted:
-            peak = f"room for {step.peak_pods} pods at its peak, instead of {self.run.wanted}"
-            yield Row(Label.STRATEGY, f"needs {peak}", is_detail=not self.outcome.finding)
+            text = f"needs room for {step.peak_pods} pods at its peak, instead of {self.run.wanted}"
+            yield Row(Label.STRATEGY, text, is_detail=not self.outcome.finding)
         if self.outcome is not RolloutOutcome.COMPLETES:
             return
         if method := self.rollout.controller.method():
@@ -182,26 +218,33 @@ class RolloutSummarizer(Record, dict=True):
             yield Row(Label.UNSURE, "only images, labels and annotations can change in place")
         refusals = [e.facts["refusal"] for e in self.rollout.own_events if e.code == "quota"]
         if refusals and (counts["quota"] or counts["backoff"]):
-            quota = f"ResourceQuota {refusals[0].name} runs out of {refusals[0].resource} at times"
-            yield Row(Label.QUOTA, f"{quota}, which delays new pods")
+            yield Row(
+                Label.QUOTA,
+                f"ResourceQuota {refusals[0].name} runs out of {refusals[0].resource} at times, "
+                "which delays new pods",
+            )
         elif counts["volume-in-use"]:
             yield Row(Label.WHY, "a new pod waits until its volume is detached from another node")
 
-    def _doubts(self) -> Iterator[Row]:
+    def _doubt_rows(self) -> Iterator[Row]:
+        """Yield rows on what the outcome depends on, or on what may follow once a hold ends."""
         rollout = self.rollout
+        # If the risk is a hypothetical pod, or pods that may not recover, the cause says so.
         if self.outcome is RolloutOutcome.AT_RISK and not (self.new_pod or rollout.doubted_pods):
-            other = (
+            condition = (
                 "if the autoscaler is slow" if self.replicas_drop else "in another order of events"
             )
-            yield Row(Label.UNSURE, f"depends on timing: {other}, it is not stuck")
+            yield Row(Label.UNSURE, f"depends on timing: {condition}, it is not stuck")
         if self.outcome is RolloutOutcome.HELD:
-            plane = rollout.rollout.control_plane
-            admission = Admission(rollout.world.snapshot, plane.server)
-            for refusal in islice(plane.refusals.of(rollout.item, admission), 1):
+            # A held rollout may not have created any pod yet, so ask admission about the next one.
+            control_plane = rollout.rollout.control_plane
+            admission = Admission(rollout.world.snapshot, control_plane.server)
+            refusal = next(iter(control_plane.refusals.of(rollout.item, admission)), None)
+            if refusal is not None:
                 yield Row(Label.THEN, f"its new pods may be refused: {refusal.message}")
 
 
-def _requests(pods: Iterable[LivePod]) -> Counter[str]:
+def _total_requests(pods: Iterable[LivePod]) -> Counter[str]:
     total = Counter[str]()
     for live in pods:
         total.update(live.view.requests)
@@ -209,7 +252,7 @@ def _requests(pods: Iterable[LivePod]) -> Counter[str]:
 
 
 def not_checked_summary(rollout: SimulatedRollout, run: RolloutRun) -> Summary:
-    """Return why the end of a rollout is not known."""
+    """Explain why the outcome of a rollout is not known."""
     world = rollout.world
     if plugins := run.not_modelled:
         cause = f"the simulation leaves out {join_few_names(plugins)}"
@@ -225,16 +268,17 @@ def not_checked_summary(rollout: SimulatedRollout, run: RolloutRun) -> Summary:
 
 
 def event_counts(rollout: SimulatedRollout) -> Counter[str]:
-    """Count the events of the workload's pods, by code. Pending pods are not "deleted"."""
+    """Count the events of the workload's pods by code, except deletions of Pending pods."""
     events = (e for e in rollout.own_events if e.workload == rollout.owner)
     return Counter(e.code for e in events if e.node or e.code != "deleted")
 
 
 def _touches_pods(rollout: SimulatedRollout) -> bool:
+    """Return whether any pod of the workload becomes Ready, is deleted or is updated in place."""
     return not event_counts(rollout).keys().isdisjoint(("ready", "deleted", "updated-in-place"))
 
 
 def why_without_pods(rollout: SimulatedRollout) -> str:
-    """Return the misspelt selector for which a complete rollout gives no pod; else ""."""
+    """Describe the typo in a nodeSelector that leaves a DaemonSet without pods; else return ""."""
     typo = misspelled_selector(rollout.item, rollout.world.cluster)
     return typo if typo and not _touches_pods(rollout) else ""

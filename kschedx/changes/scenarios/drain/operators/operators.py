@@ -1,4 +1,11 @@
-"""Operators: finds out who manages each disruption budget of a drain, and runs their reactions."""
+"""Finds the operator behind each PodDisruptionBudget of a drain, and runs its reactions.
+
+A budget that allows no eviction need not block a drain. CloudNativePG, for example, promotes a
+replica when the primary's node is cordoned, and the old primary can then be evicted. `Operators`
+adds such reactions to the simulation, and afterwards explains why a budget has kept a pod. The
+table `BUDGET_RULES` says what each known operator does. A `key` is the "namespace/name" of a
+budget.
+"""
 
 from collections.abc import Collection, Iterator
 
@@ -36,7 +43,7 @@ from kschedx.replay.simulate.simulation import Simulation
 
 
 class Managed(Record):
-    """A custom resource whose operator has a row in `BUDGET_RULES`."""
+    """A custom resource, such as a database, whose operator has an entry in `BUDGET_RULES`."""
 
     resource: Operated
     namespace: str
@@ -58,6 +65,7 @@ class Managed(Record):
         return OWNER_KINDS[self.resource.group, self.resource.kind].fields[REPLICAS]
 
     def stored(self, snapshot: Snapshot) -> CustomResource | None:
+        """Return the custom resource's object; None if the snapshot does not have it."""
         group = self.resource.group
         kind = self.resource.kind
         name = self.resource.name
@@ -69,9 +77,9 @@ class Managed(Record):
             return False
         if (owner := operator_of(budget)) is not None:
             return owner == self.resource
-        return budget.name in (
-            each.replace("NAME", self.resource.name) for each in self.rules.names
-        )
+        # A budget without an owner reference is recognized by the name that the operator gives it.
+        names = (pattern.replace("NAME", self.resource.name) for pattern in self.rules.names)
+        return budget.name in names
 
 
 class Operators:
@@ -81,190 +89,247 @@ class Operators:
         """Find the operators of `pods`, and let them take part in the simulation."""
         self._world = simulation.world
         self._managed = list(dict.fromkeys(filter(None, map(self.managed_of, pods))))
-        self._reactions = [each for one in self._managed for each in self._start(simulation, one)]
-        self.primary_nodes = {
-            live.node
-            for live in (pods if self._reactions else ())
-            if any(map(self.governs, self._world.budgets.of(live.pod)))
-            and (managed := self.managed_of(live))
-            and managed.rules.switchover
-        }
-        """The nodes of the primaries that can only leave after a switchover."""
-        self._seen: object = None
+        self._reactions: list[Reaction] = []
+        for managed in self._managed:
+            self._reactions += self._start_reactions(simulation, managed)
+        self.primary_nodes: set[str] = set()
+        """The nodes of the database primaries that can only leave after a switchover."""
+        self._last_seen_cluster: object = None
+        """The state of the cluster to which the operators have last reacted."""
         if self._reactions:
+            self.primary_nodes = {live.node for live in pods if self._needs_switchover(live)}
             simulation.operators = self._sync
+
+    def _needs_switchover(self, live: LivePod) -> bool:
+        """Whether the pod is a database's primary, which a budget keeps until a switchover."""
+        if not any(self.governs(key) for key in self._world.budgets.of(live.pod)):
+            return False
+        managed = self.managed_of(live)
+        return managed is not None and managed.rules.switchover is not None
 
     @property
     def names(self) -> tuple[str, ...]:
-        return tuple(sorted({each.rules.operator for each in self._managed}))
+        """The sorted names of the known operators that have pods on the nodes, such as "Rook"."""
+        return tuple(sorted({managed.rules.operator for managed in self._managed}))
 
     def managed_of(self, live: LivePod) -> Managed | None:
-        """Return the pod's custom resource, if its operator's handling of drains is known."""
-        top = operator_of_pod(live.pod, self._world.initial.snapshot)
-        top = top and whole_resource(top, live.pod)
-        known = top is not None and (top.group, top.kind) in BUDGET_RULES
-        return Managed(top, live.pod.namespace) if top is not None and known else None
+        """Return the pod's custom resource; None unless its operator is in `BUDGET_RULES`."""
+        resource = operator_of_pod(live.pod, self._world.initial.snapshot)
+        if resource is None:
+            return None
+        # The pod may belong to a part of a larger resource, such as a KafkaNodePool of a Kafka.
+        resource = whole_resource(resource, live.pod)
+        if (resource.group, resource.kind) not in BUDGET_RULES:
+            return None
+        return Managed(resource, live.pod.namespace)
 
     def has_local_data(self, live: LivePod) -> bool:
-        """Whether the pod has an emptyDir volume other than an operator's or a proxy's."""
-        names = own_empty_dirs(live.pod, self._world.initial.snapshot)
-        top = operator_of_pod(live.pod, self._world.initial.snapshot) if names else None
-        return bool(names.difference(SCRATCH_VOLUMES.get(top.group, ()) if top else ()))
+        """Whether the pod has an emptyDir that is not scratch space of an operator or a proxy."""
+        volumes = own_empty_dirs(live.pod, self._world.initial.snapshot)
+        if not volumes:
+            return False
+        resource = operator_of_pod(live.pod, self._world.initial.snapshot)
+        scratch_volumes = SCRATCH_VOLUMES.get(resource.group, ()) if resource else ()
+        return bool(volumes.difference(scratch_volumes))
 
     def sparing(self, live: LivePod) -> Managed | None:
-        """Return the storage cluster that can do without this pod while its node is drained."""
+        """Return the storage cluster that can do without this pod while its node is drained.
+
+        That holds for a pod under one of the operator's own budgets, such as an OSD of Rook, and
+        for a pod that only serves its own node. Return None for any other pod.
+        """
         managed = self.managed_of(live)
-        if managed is None or (swap := managed.rules.domains) is None:
+        if managed is None or (domain_rule := managed.rules.domains) is None:
             return None
-        # The budgets of the start count, as the operator lifts one during the drain.
+        # Use the budgets from before the drain, because the operator lifts one during the drain.
         budgets = self._world.initial.snapshot.all(PodDisruptionBudget)
-        written = {key for key, budget in budgets.items() if managed.writes(budget)}
-        guarded = written.intersection(self._world.initial.budgets.of(live.pod))
-        return managed if guarded or live.pod.labels.get("app") in swap.node_agents else None
+        operator_keys = {key for key, budget in budgets.items() if managed.writes(budget)}
+        is_covered = not operator_keys.isdisjoint(self._world.initial.budgets.of(live.pod))
+        is_node_agent = live.pod.labels.get("app") in domain_rule.node_agents
+        return managed if is_covered or is_node_agent else None
 
     def budgets_of(self, managed: Managed) -> list[PodDisruptionBudget]:
+        """Return the budgets that the resource's operator writes, as they are now."""
         return list(filter(managed.writes, self._world.snapshot.all(PodDisruptionBudget).values()))
 
     def writer_of(self, key: str) -> Managed | None:
         """Return the known custom resource whose operator writes the budget `key`, if any."""
         budget = self._budget(key)
         reaction = self._reaction_of(key)
-        for each in self._managed:
-            swapped = (
-                reaction is not None and reaction.resource == each.owner and each.rules.domains
-            )
-            if swapped or each.writes(budget):
-                return each
+        for managed in self._managed:
+            # Rook's budgets for single failure domains are not listed in `rules.names`.
+            is_governed = reaction is not None and reaction.resource == managed.owner
+            if (is_governed and managed.rules.domains) or managed.writes(budget):
+                return managed
         return None
 
     def governs(self, key: str) -> bool:
-        """Whether an operator changes what the budget allows, so that its numbers prove nothing."""
+        """Whether an operator changes what the budget allows during a drain.
+
+        If so, the budget's minAvailable or maxUnavailable does not prove that it blocks the drain.
+        """
         return self._reaction_of(key) is not None
 
     def obstacle(self, key: str, blocked: LivePod) -> OperatorHold | None:
         """Return why an operator lets the budget `key` keep the pod; None if no operator does."""
         reaction = self._reaction_of(key)
-        found = None if reaction is None else reaction.obstacle(blocked)
-        # A pod with several budgets stays whatever they allow.
-        return found if found and (found.deselects or not self._has_several(blocked)) else None
+        hold = None if reaction is None else reaction.obstacle(blocked)
+        if hold is None:
+            return None
+        # The API server refuses to evict a pod with several budgets, whatever they allow. The
+        # operator then only matters if it can take the pod out of this budget.
+        if not hold.deselects and self._has_several_budgets(blocked):
+            return None
+        return hold
 
     def unknown_owner(self, key: str) -> Operated | None:
         """Return the custom resource that owns the budget, if its operator's rules are not known.
 
-        Some operators, such as Longhorn, set no owner, but name the budget after their resource.
+        Return None if the operator is known, or if no custom resource owns the budget.
         """
         budget = self._budget(key)
-        initial = self._world.initial
         owner = operator_of(budget)
-        pods = initial.covered_pods(key)[:1]
-        top = operator_of_pod(pods[0].pod, initial.snapshot) if pods and owner is None else None
-        if top and top.name == budget.name and managed_by(budget, initial.snapshot) is None:
-            # No controller is assumed for pods that never restart, such as Longhorn's.
-            owner = top if self._basis(pods[0]) in (Basis.ASSUMED, None) else None
-        known = owner is None or any(owner.group == group for group, _ in BUDGET_RULES)
-        return None if known else owner
+        if owner is None:
+            owner = self._guess_owner_by_name(key, budget)
+        if owner is None or any(owner.group == group for group, _ in BUDGET_RULES):
+            return None
+        return owner
+
+    def _guess_owner_by_name(self, key: str, budget: PodDisruptionBudget) -> Operated | None:
+        """Return the custom resource of the budget's pods, if the budget is named after it.
+
+        Some operators, such as Longhorn, do that instead of setting an owner reference.
+        """
+        initial = self._world.initial
+        pods = initial.covered_pods(key)
+        if not pods:
+            return None
+        resource = operator_of_pod(pods[0].pod, initial.snapshot)
+        if resource is None or resource.name != budget.name:
+            return None
+        if managed_by(budget, initial.snapshot) is not None:
+            return None  # a tool such as Helm has created the budget
+        # The pods' controller must be unknown. Pods that never restart, such as Longhorn's, have
+        # no simulated controller at all.
+        return resource if self._controller_basis(pods[0]) in (Basis.ASSUMED, None) else None
 
     def is_unknown(self, live: LivePod) -> bool:
         """Whether the pod is created by an operator that kschedx does not know."""
-        return self._basis(live) is Basis.ASSUMED
+        return self._controller_basis(live) is Basis.ASSUMED
 
-    def _basis(self, live: LivePod) -> Basis | None:
-        """Return how the pod's controller is known; None if none is simulated."""
+    def _controller_basis(self, live: LivePod) -> Basis | None:
+        """Return how kschedx knows what the pod's controller does; None if none is simulated."""
         owner = self._world.store.workload_of(live)
         if owner is None or owner not in self._world.store.workloads:
             return None
         return controller_of(self._world, owner).basis
 
     def mover_of(self, key: str) -> str:
-        """Return the running component that has the budget's pods moved; empty if there is none."""
+        """Return the name of the running "mover" of the budget's pods; empty if there is none.
+
+        A mover is an optional component, such as Strimzi's Drain Cleaner. If the eviction of a pod
+        is refused, the mover has the operator move that pod.
+        """
         managed = self.writer_of(key)
         return managed.rules.mover if managed and self.mover_pod(key) else ""
 
     def mover_pod(self, key: str) -> LivePod | None:
-        """Return a Ready pod of that component."""
+        """Return a Ready pod of the budget's mover (see `mover_of`); None if there is none."""
         managed = self.writer_of(key)
         if managed is None or not (mover := managed.rules.mover):
             return None
         pods = self._world.store.pods.values()
-        return next((p for p in pods if p.ready and mover in p.pod.labels.values()), None)
+        return next(
+            (live for live in pods if live.ready and mover in live.pod.labels.values()), None
+        )
 
     def may_lift(self, key: str, blocked: LivePod) -> str:
-        """Return a clause on who may still let the pod go, unseen by kschedx; empty if nobody."""
+        """Return a clause on how the budget may still let the pod go in the real cluster.
+
+        That takes an action of an operator which is not simulated. The result is empty if no such
+        action is expected.
+        """
         if owner := self.unknown_owner(key):
-            budget = f"budget {key}" if self._has_several(blocked) else "the budget"
-            unknown = f"{budget} belongs to {owner}, whose operator is not simulated"
-            known = UNSIMULATED.get(owner.group)
-            return f"{unknown}: {known.lifts}" if known and known.lifts else unknown
+            budget = f"budget {key}" if self._has_several_budgets(blocked) else "the budget"
+            clause = f"{budget} belongs to {owner}, whose operator is not simulated"
+            facts = UNSIMULATED.get(owner.group)
+            return f"{clause}: {facts.lifts}" if facts and facts.lifts else clause
         if mover := self.mover_of(key):
             return f"the operator may move the pod itself, because {mover} is running"
-        of_blocked = self.managed_of(blocked) if self._world.snapshot.redacted else None
-        if of_blocked is not None and (of_blocked.rules.switchover or of_blocked.rules.domains):
-            # Earlier releases redacted the labels by which the budgets are recognized.
-            keys = (key, *map(key_of, self.budgets_of(of_blocked)))
+
+        managed = self.managed_of(blocked) if self._world.snapshot.redacted else None
+        if managed is not None and (managed.rules.switchover or managed.rules.domains):
+            # A snapshot from an earlier release of kschedx may have redacted the labels by which
+            # the operator's budgets are recognized.
+            keys = (key, *map(key_of, self.budgets_of(managed)))
             if not any(map(self.governs, keys)):
                 return (
-                    f"{of_blocked.rules.operator} may let the pod go, "
+                    f"{managed.rules.operator} may let the pod go, "
                     "but redaction hides the labels that decide"
                 )
-        obstacle = self.obstacle(key, blocked)
-        return "" if obstacle is None else obstacle.may_end
+        hold = self.obstacle(key, blocked)
+        return "" if hold is None else hold.may_end
 
-    def _has_several(self, live: LivePod) -> bool:
+    def _has_several_budgets(self, live: LivePod) -> bool:
         return len(self._world.budgets.of(live.pod)) > 1
 
     def _budget(self, key: str) -> PodDisruptionBudget:
         return self._world.snapshot.all(PodDisruptionBudget)[key]
 
     def _reaction_of(self, key: str) -> Reaction | None:
+        """Return the reaction that decides what the budget allows; None if there is none."""
         budget = self._budget(key)
-        governing = [
-            each
-            for each in self._reactions
-            if each.resource.namespace == budget.namespace and each.governs(budget)
-        ]
-        # A namespace can have several databases, each with a budget for its primary.
-        covers = (
-            each
-            for each in governing
-            if each.rules.switchover is None
-            or any(key in self._world.budgets.of(live.pod) for live in each.pods())
-        )
-        return next(covers, None)
+        for reaction in self._reactions:
+            if reaction.resource.namespace != budget.namespace or not reaction.governs(budget):
+                continue
+            if reaction.rules.switchover is None:
+                return reaction
+            # A namespace can have several databases, each with a budget for its primary.
+            if any(key in self._world.budgets.of(live.pod) for live in reaction.pods()):
+                return reaction
+        return None
 
-    def _start(self, simulation: Simulation, managed: Managed) -> Iterator[Reaction]:
+    def _start_reactions(self, simulation: Simulation, managed: Managed) -> Iterator[Reaction]:
         """Remove the budgets that the resource switches off, and yield its operator's reactions."""
         rules = managed.rules
         owner = managed.owner
         stored = managed.stored(self._world.snapshot)
         if rules.switchover is not None:
-            wanted = stored.value(managed.instances_field, 0) if stored is not None else 0
-            instances = max(wanted, len(self._world.store.pods_of_workload(owner)))
-            for switch in (each for each in rules.switches if _is_on(each, stored)):
-                keeps = switch.keeps_primary and instances > 1
-                off = [
+            spec_instances = stored.value(managed.instances_field, 0) if stored is not None else 0
+            instances = max(spec_instances, len(self._world.store.pods_of_workload(owner)))
+            # A switch is a setting such as CloudNativePG's `enablePDB: false`.
+            for switch in rules.switches:
+                if not _is_switch_set(switch, stored):
+                    continue
+                keeps_primary_budget = switch.keeps_primary and instances > 1
+                lifted_budgets = [
                     lifted(budget)
                     for budget in self.budgets_of(managed)
-                    if not (keeps and selects_primary(budget, rules.switchover))
+                    if not (keeps_primary_budget and selects_primary(budget, rules.switchover))
                 ]
-                simulation.disruption.rewrite(owner.namespace, off)
+                simulation.disruption.rewrite(owner.namespace, lifted_budgets)
             yield SwitchoverReaction(simulation, owner, rules, instances)
-        for budget in self.budgets_of(managed) if rules.health is not None else ():
-            health = stored.health if stored is not None else ""
-            yield HealthReaction(simulation, owner, rules, key_of(budget), health)
+        if rules.health is not None:
+            for budget in self.budgets_of(managed):
+                health = stored.health if stored is not None else ""
+                yield HealthReaction(simulation, owner, rules, key_of(budget), health)
         if rules.freeze_label:
             yield FreezeReaction(simulation, owner, rules)
         if rules.domains is not None:
             yield DomainReaction(simulation, owner, rules)
 
     def _sync(self) -> bool:
-        if self._seen is self._world.cluster:
+        """Let all operators react if the cluster has changed, and return whether any has acted."""
+        if self._last_seen_cluster is self._world.cluster:
             return False
-        self._seen = self._world.cluster
-        changes = [reaction.sync() for reaction in self._reactions]
-        return any(changes)
+        self._last_seen_cluster = self._world.cluster
+        # This is a list, so that `any` does not skip the operators after the first that acts.
+        has_acted = [reaction.sync() for reaction in self._reactions]
+        return any(has_acted)
 
 
-def _is_on(switch: BudgetSwitch, stored: CustomResource | None) -> bool:
+def _is_switch_set(switch: BudgetSwitch, stored: CustomResource | None) -> bool:
+    """Whether the custom resource has the settings with which its operator removes budgets."""
     if stored is None or (switch.unless and stored.value(switch.unless) is False):
         return False
     return all(stored.value(path) is value for path, value in switch.fields.items())
