@@ -128,3 +128,13 @@ def test_volume_in_a_zone_without_a_node_of_the_pool_names_the_pool(tmp_path):
     verdict = Screen.of(ask_about(tmp_path, [*nodes, *database], "why", "sts/db").out).verdict
 
     assert verdict.endswith("its volume is in zone a, where pool data has no node.")
+
+
+def test_cluster_without_metrics_is_not_said_to_have_failed():
+    full = [node("n1"), *deployment("other", "3", "n1")]
+    web = manifest_of(deployment("web", "2", "")[0])
+
+    screen = flat(output_of(full, "check", "change.json", manifests=[web]))
+
+    assert "too little free cpu" in screen
+    assert "metrics API" not in screen

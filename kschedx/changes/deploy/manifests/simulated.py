@@ -32,6 +32,7 @@ from kschedx.changes.scenarios.rollout.capacity_proof import CapacityProof
 from kschedx.changes.scenarios.rollout.new_pods import extra_pods
 from kschedx.model.api.core import ServiceAccount
 from kschedx.model.api.meta import Object
+from kschedx.model.api.metrics import PodMetrics
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.release import Release
@@ -325,6 +326,8 @@ def apply_non_workloads(plan: ApplyPlan, server: Release) -> Snapshot:
     """
     cluster = plan.cluster
     unread = {kind.name for kind in kinds.ALL if not cluster.read(kind.type_if_loaded)}
+    # PodMetrics count as unread only if the metrics API has failed.
+    unread.discard(PodMetrics.kind_name)
     snapshot = replace(
         cluster,
         unread=cluster.unread | unread,
