@@ -1,4 +1,9 @@
-"""Turns the errors of `check` that may not be real into warnings."""
+"""Downgrades errors of `kschedx check` to warnings if they may not occur in the real cluster.
+
+`check` reports each problem of the user's manifests as a *finding* with a severity. Without a real
+cluster it assumes a number of nodes, so "this pod finds no node" may only mean that the guess was
+too small. A manifest that nothing in the repository deploys may never be applied at all.
+"""
 
 from collections.abc import Callable
 from typing import Final
@@ -12,19 +17,28 @@ from kschedx.model.api.workloads.workload import Scalable
 from kschedx.output.reports.check import CheckReport
 from kschedx.replay.simulate.pod_limit import MAX_PODS_IN_CLUSTER
 
-_NEED_NODES: Final = (RiskTopic.NO_NODE, RiskTopic.DEADLOCK, RiskTopic.NEVER_ROLLS)
+_NODE_SHORTAGE_TOPICS: Final = (RiskTopic.NO_NODE, RiskTopic.DEADLOCK, RiskTopic.NEVER_ROLLS)
+"""The topics of the findings that can be caused by a cluster with too few nodes."""
 _MAX_NODES: Final = 200
+"""The most nodes with which a check is repeated."""
 UNDEPLOYED: Final = "nothing in the repository deploys it; if you do, name its folder"
+"""The note for an error in a manifest that the repository does not deploy."""
 
 
 def with_warnings(
     report: CheckReport, settings: CheckSettings, is_uncertain: Callable[[Finding], bool], note: str
 ) -> CheckReport:
-    """Return the report in which each uncertain error is a warning with this note."""
-    findings = settings.apply_to(
-        each.as_warning(note) if each.severity is Severity.ERROR and is_uncertain(each) else each
-        for each in report.findings
-    )
+    """Return a copy of the report in which the errors that `is_uncertain` accepts are warnings.
+
+    `note` is added to each such warning, to tell the user why it is not an error.
+    """
+
+    def downgrade_if_uncertain(finding: Finding) -> Finding:
+        if finding.severity is Severity.ERROR and is_uncertain(finding):
+            return finding.as_warning(note)
+        return finding
+
+    findings = settings.apply_to(map(downgrade_if_uncertain, report.findings))
     return replace(report, findings=tuple(sorted(findings, key=lambda finding: finding.order)))
 
 
@@ -34,26 +48,32 @@ def for_any_number_of_nodes(
     settings: CheckSettings,
     check_with: Callable[[int], CheckReport],
 ) -> CheckReport:
-    """Keep only those errors that `check_with` also finds with plenty of nodes."""
-    suspects = [finding for finding in report.findings if _may_lack_nodes(finding)]
-    if not suspects:
-        return report
-    # Each pod that waits or runs may need a node of its own, and so may its successor.
-    replicas = (item.replicas for item in change.manifests.items if isinstance(item, Scalable))
-    pods = (
-        max(replicas, default=0) + report.node_count + sum(finding.amount for finding in suspects)
-    )
-    findings = check_with(min(2 * pods, _MAX_NODES)).findings
-    failing = {finding.object for finding in findings if finding.topic in _NEED_NODES}
+    """Return the report with warnings in place of the errors that vanish in a larger cluster.
 
-    def passes(finding: Finding) -> bool:
-        return _may_lack_nodes(finding) and finding.object not in failing
+    `check_with` repeats the check in a cluster with the given number of nodes.
+    """
+    doubtful = [finding for finding in report.findings if _may_lack_nodes(finding)]
+    if not doubtful:
+        return report
+    replicas = (item.replicas for item in change.manifests.items if isinstance(item, Scalable))
+    most_replicas = max(replicas, default=0)
+    affected_pods = sum(finding.amount for finding in doubtful)
+    # In the worst case, each pod that waits or runs needs a node of its own. So does the pod that
+    # replaces it in a rollout, which doubles the number.
+    ample_nodes = 2 * (most_replicas + report.node_count + affected_pods)
+    repeated = check_with(min(ample_nodes, _MAX_NODES))
+    still_failing = {
+        finding.object for finding in repeated.findings if finding.topic in _NODE_SHORTAGE_TOPICS
+    }
+
+    def passes_with_more_nodes(finding: Finding) -> bool:
+        return _may_lack_nodes(finding) and finding.object not in still_failing
 
     return with_warnings(
-        report, settings, passes, "it works with more nodes than the check assumes"
+        report, settings, passes_with_more_nodes, "it works with more nodes than the check assumes"
     )
 
 
 def _may_lack_nodes(finding: Finding) -> bool:
-    """Return whether a larger cluster, of a size that Kubernetes supports, may end a finding."""
-    return finding.topic in _NEED_NODES and finding.amount <= MAX_PODS_IN_CLUSTER
+    """Return whether a larger cluster, within Kubernetes' limits, may resolve the finding."""
+    return finding.topic in _NODE_SHORTAGE_TOPICS and finding.amount <= MAX_PODS_IN_CLUSTER

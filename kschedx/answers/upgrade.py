@@ -1,4 +1,10 @@
-"""The `simulate-upgrade` command's answer for one workload: whether its rollout completes."""
+"""Answers `kschedx simulate-upgrade` for one workload: will its rollout complete?
+
+The rollout is simulated with several orders of events, because a real one depends on timing. The
+report describes the worst of these runs, and the fixes that get a stuck rollout to complete. A
+`Row` is one labelled line of the answer that the user reads. A `ControlPlane` holds the simulated
+scheduler and its caches.
+"""
 
 from __future__ import annotations
 
@@ -46,6 +52,7 @@ from kschedx.replay.simulate.rollout import Rollout
 from kschedx.replay.simulate.unready_pods import Recovery
 
 NO_NEW_PODS = "no other pods are created during the rollout"
+"""The assumption that the report states if no competing new pods were simulated."""
 
 
 class UpgradeOptions(AssessmentOptions, kw_only=True):
@@ -53,6 +60,7 @@ class UpgradeOptions(AssessmentOptions, kw_only=True):
 
     timing: Timing = field(default_factory=Timing)
     never_ready: bool = False
+    """Whether to assume that the new pods never become Ready."""
     also: tuple[Workload, ...] = ()
     """The workloads that are applied at the same time as the simulated workload.
 
@@ -63,8 +71,9 @@ class UpgradeOptions(AssessmentOptions, kw_only=True):
     assumptions: tuple[str, ...] = ()
     """Further assumptions about the change. Text output shows them only with --details."""
     fixes: bool = True
+    """Whether to search for fixes."""
     all_fixes: bool = True
-    """Whether to search also for the fixes that a card does not show."""
+    """Whether to search also for the fixes that the default text output does not show."""
     policies: bool = True
     """Whether the search for fixes also tries two hypothetical scheduler policies.
 
@@ -72,11 +81,11 @@ class UpgradeOptions(AssessmentOptions, kw_only=True):
     for its replacement.
     """
     with_outlook: bool = True
-    """Whether the report says how the change ends. With a doubt, that may take a simulation."""
+    """Whether the report says in which state the change ends. That may take another simulation."""
     spread: ParallelMap = map_sequentially
     """The function that runs the simulations of many workloads, possibly in parallel."""
     on_settled: OnSettled[RolloutReport] = ignore_unfinished
-    """The function that gets each report before the search for fixes."""
+    """A callback that gets the unfinished report, to show it while fixes are searched for."""
 
 
 @with_work_limit
@@ -110,26 +119,27 @@ def simulate_upgrade(
         )
         return assess(rollout, options)
 
-    # One of many rollouts, which share a control plane, sends no request of its own.
+    # `assess_with_use` may request the pods' resource usage from the live cluster. A caller that
+    # passes a control plane simulates many rollouts, which must not each send such requests.
     result = assess_in(snapshot) if control_plane else assess_with_use(assess_in, snapshot, setup)
     report = rollout_report(result, setup, options)
     if not options.fixes:
         return report
-    # The search for a stuck rollout adds rows.
-    options.on_settled(report, Settled.VERDICT if report.outcome.finding else Settled.ROWS)
-    return rollout_with_fixes(
-        report, result, fixes_of(result, wants_all=options.all_fixes), options
-    )
+    # If the rollout may get stuck, the search for fixes can add rows, so only the verdict is final.
+    may_get_stuck = report.outcome.finding
+    options.on_settled(report, Settled.VERDICT if may_get_stuck else Settled.ROWS)
+    fixes = fixes_of(result, wants_all=options.all_fixes)
+    return rollout_with_fixes(report, result, fixes, options)
 
 
 def rollout_report(result: ChangeResult, setup: Setup, options: UpgradeOptions) -> RolloutReport:
-    """Return the report on the rollout with the worst outcome in an assessed change."""
+    """Return the report on the worst simulated run of the rollout in `result`, without fixes."""
     rollout = RolloutResult(result)
     analysis = rollout.analysis
     worst = rollout.worst
     simulated = analysis.worst
     stuck = analysis.stuck
-    old = analysis.stored
+    old_workload = analysis.stored
     snapshot = simulated.rollout.snapshot
     scheduler = analysis.scheduler
     return RolloutReport(
@@ -146,7 +156,7 @@ def rollout_report(result: ChangeResult, setup: Setup, options: UpgradeOptions) 
         waits_outside=rollout.waits_outside,
         key_events=DeadlockCause(simulated, worst, stuck.new_pod).key_events(),
         workload=ObjectName.of(simulated.item),
-        change=differences(old, simulated.item) if old else ("new",),
+        change=differences(old_workload, simulated.item) if old_workload else ("new",),
         replicas=simulated.wanted,
         strategy=simulated.item.strategy_summary,
         controller_basis=simulated.controller.basis,
@@ -160,47 +170,66 @@ def rollout_report(result: ChangeResult, setup: Setup, options: UpgradeOptions) 
         new_pod=stuck.new_pod,
         new_pods=analysis.arrivals,
         long_grace=any(assumption_on_grace(simulated)),
-        assumptions=tuple(_assumptions(analysis, setup, options)),
+        assumptions=tuple(_describe_assumptions(analysis, setup, options)),
     )
 
 
 def rollout_with_fixes(
-    report: RolloutReport, result: ChangeResult, found: ChangeFixes, options: UpgradeOptions
+    report: RolloutReport, result: ChangeResult, fixes: ChangeFixes, options: UpgradeOptions
 ) -> RolloutReport:
-    """Return the report with the fixes, and with where to look if a stuck rollout has none."""
+    """Return a copy of the report that has the fixes, and the course of the rollout with each.
+
+    If the rollout may get stuck and there is no fix, the report suggests a kubectl command with
+    which the user can investigate.
+    """
     analysis = result.rollouts[0]
     stuck = analysis.stuck
-    unchanged = describe(analysis.after_wait) if report.waits_outside else stuck.run
-    runs = tuple(found.runs.get(fix.edits, unchanged) for fix in found.items)
-    report = replace(report, fixes=found.items, rejected_fixes=found.rejected, with_fixes=runs)
-    if not report.outcome.finding:
+    # This run stands in for the fixes that have no simulation of their own.
+    default_run = describe(analysis.after_wait) if report.waits_outside else stuck.run
+    runs = tuple(fixes.runs.get(fix.edits, default_run) for fix in fixes.items)
+    report = replace(report, fixes=fixes.items, rejected_fixes=fixes.rejected, with_fixes=runs)
+    may_get_stuck = report.outcome.finding
+    if not may_get_stuck:
         return report
-    lacks_node = not all(live.node for live in stuck.worst.not_ready)
-    pods = pods_of(stuck.cluster.snapshot, analysis.stored or stuck.item)
-    pending = (pod.key for pod in pods if lacks_node and pod.key in stuck.cluster.waiting)
-    listing = "pods", "-n", report.workload.namespace, "-o", "wide"
-    check = checks.get(*listing, look_for="the nodes of the old pods, and any that is not Ready")
-    is_comparable = analysis.scheduler is stuck.worst.world.scheduler and not report.needs_recovery
+
+    ends_with_unscheduled_pod = not all(pod.node for pod in stuck.worst.not_ready)
+    current_pods = pods_of(stuck.cluster.snapshot, analysis.stored or stuck.item)
+    already_pending: list[str] = []
+    if ends_with_unscheduled_pod:
+        already_pending = [pod.key for pod in current_pods if pod.key in stuck.cluster.waiting]
+
+    get_arguments = ("pods", "-n", report.workload.namespace, "-o", "wide")
+    check = checks.get(
+        *get_arguments, look_for="the nodes of the old pods, and any that is not Ready"
+    )
+    rows = list(report.rows)
+    if fixes.later_obstacle:
+        rows.append(fixes.later_obstacle)
+
+    uses_main_scheduler = analysis.scheduler is stuck.worst.world.scheduler
+    can_compare_policies = uses_main_scheduler and not report.needs_recovery
+    compares_policies = options.policies and options.all_fixes and can_compare_policies
     return replace(
         report,
         searched=True,
-        check=found.or_check(check).check,
-        already_pending=min(pending, default=""),
-        rows=in_label_order((*report.rows, *filter(None, [found.later_obstacle]))),
-        avoid=found.avoid,
-        failed_edits=found.failed,
-        policies=compare_policies(stuck, report.outcome)
-        if options.policies and options.all_fixes and is_comparable
-        else (),
+        check=fixes.or_check(check).check,
+        already_pending=min(already_pending, default=""),
+        rows=in_label_order(rows),
+        avoid=fixes.avoid,
+        failed_edits=fixes.failed,
+        policies=compare_policies(stuck, report.outcome) if compares_policies else (),
     )
 
 
 def shared_rows(options: UpgradeOptions, snapshot: Snapshot, setup: Setup) -> tuple[Row, ...]:
-    """Return the rows on the input and on the whole change, which concern every rollout."""
+    """Return the rows that apply to every rollout: doubts about the input, and `options.rows`."""
     return (*setup.doubt_rows(snapshot), *options.rows)
 
 
-def _assumptions(analysis: RolloutAnalysis, setup: Setup, options: UpgradeOptions) -> Iterator[str]:
+def _describe_assumptions(
+    analysis: RolloutAnalysis, setup: Setup, options: UpgradeOptions
+) -> Iterator[str]:
+    """Yield a sentence for each assumption that the simulation has made."""
     simulated = analysis.worst
     yield describe_timing(options.timing)
     if simulated.world.autoscaling is not None:
@@ -217,6 +246,7 @@ def _assumptions(analysis: RolloutAnalysis, setup: Setup, options: UpgradeOption
 def _require_workload(
     stored: Mapping[Owner, Workload], item: Rollable, created: Sequence[Object]
 ) -> None:
+    """Raise KschedxError unless `item` is in the cluster, or among the `created` workloads."""
     if as_rollable(stored.get(Owner.of(item))) is None and item not in created:
         raise KschedxError(
             "no-such-workload",

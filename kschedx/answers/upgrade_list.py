@@ -1,4 +1,10 @@
-"""The answer of `simulate-upgrade` for several workloads: one summary for each rollout."""
+"""Answers `kschedx simulate-upgrade` for several workloads, with one summary for each rollout.
+
+`simulate_all` answers "which workloads would get stuck if they were restarted?", and tests each
+workload separately. `simulate_together` is for workloads that one set of manifests changes at the
+same time. `outcome.finding` is true for a rollout that gets stuck or may get stuck. A `Row` is one
+labelled line of the answer.
+"""
 
 from __future__ import annotations
 
@@ -89,207 +95,267 @@ def simulate_all(
     """
     options = replace(options, fixes=False, undo=False, with_outlook=False)
     control_plane = control_plane_of(setup, snapshot)
-    cluster = control_plane.initial_state(snapshot).cluster
-    extra = extra_pods(control_plane, snapshot) if options.new_pods else {}
-    capacity_proof = CapacityProof(control_plane, snapshot, extra)
-    items = _restartable(control_plane.initial_state(snapshot), namespace)
-    owners = sorted(unread_workloads(snapshot))
-    items = [item for item in items if not (owners and unread_owner(item, snapshot))]
-    unread = [ObjectName(*each) for each in owners if namespace in (None, each.namespace)]
-    others = _unlisted_owners(control_plane.initial_state(snapshot), items, namespace)
-    named = {(each.kind.partition(".")[0], each.namespace, each.name) for each in unread}
-    left_out = dict.fromkeys(unread, "custom resources of that kind were not read")
-    # The names of the others have no API group.
-    left_out |= {
-        each: others[each] for each in sorted(others.keys() - unread) if each.parts not in named
-    }
-    has_custom = any(why != _NOT_IN_INPUT for why in left_out.values())
-    if not (items or has_custom) and not any(snapshot.read(kind) for kind in ROLLED_OUT):
+    state = control_plane.initial_state(snapshot)
+    cluster = state.cluster
+    # These are pods that other workloads may create, and that would take the room a rollout frees.
+    competing_pods = extra_pods(control_plane, snapshot) if options.new_pods else {}
+    capacity_proof = CapacityProof(control_plane, snapshot, competing_pods)
+    workloads = _find_restartable_workloads(state, namespace)
+    unread_owners = sorted(unread_workloads(snapshot))
+    if unread_owners:
+        workloads = [workload for workload in workloads if not unread_owner(workload, snapshot)]
+    not_checked = _find_unchecked_workloads(state, workloads, unread_owners, namespace)
+    has_custom_resources = any(reason != _NOT_IN_INPUT for reason in not_checked.values())
+    has_workloads = workloads or has_custom_resources
+    if not has_workloads and not any(snapshot.read(kind) for kind in ROLLED_OUT):
         raise KschedxError(
             "no-workloads",
             "found no workload with rollouts",
             hint="kschedx snapshot FILE saves them, and all else that affects rollouts",
         )
 
-    numbers = itertools.count()
+    progress_counter = itertools.count()
 
-    def simulate(part: Sequence[Rollable], on_progress: OnProgress) -> list[RolloutSummary]:
-        # Each part has decisions of its own: how long a search goes on must not depend on others.
+    def simulate_part(part: Sequence[Rollable], on_progress: OnProgress) -> list[RolloutSummary]:
+        # Cached decisions let a search get further within its work limit. Each part has its own
+        # caches, so that its results do not depend on which parts ran before it.
         separate_plane = control_plane.with_separate_caches()
         summaries = []
-        for item in part:
-            on_progress("workloads", next(numbers), len(items))
-            if (
-                not options.never_ready
-                and capacity_proof.proves(item)
-                and capacity_proof.stays_up(item)
-                and not capacity_proof.needs_simulation(item)
-            ):
-                summary = RolloutSummary(ObjectName.of(item), RolloutOutcome.COMPLETES, proved=True)
-                basis = CONTROLLERS[type(item)].value.basis
+        for workload in part:
+            on_progress("workloads", next(progress_counter), len(workloads))
+            if not options.never_ready and _is_safe_without_simulation(workload, capacity_proof):
+                name = ObjectName.of(workload)
+                summary = RolloutSummary(name, RolloutOutcome.COMPLETES, proved=True)
+                basis = CONTROLLERS[type(workload)].value.basis
                 summaries.append(replace(summary, controller_basis=basis))
             else:
-                report = simulate_upgrade(
-                    snapshot, [default_change(item, snapshot)], setup, options, separate_plane
-                )
-                summaries.append(_as_asked_alone(_summary(item, report, cluster, setup), report))
+                changed = default_change(workload, snapshot)
+                report = simulate_upgrade(snapshot, [changed], setup, options, separate_plane)
+                summary = _summarize_rollout(workload, report, cluster, setup)
+                summaries.append(_with_cause_of_verdict(summary, report))
         return summaries
 
-    summaries_by_part = options.spread(
-        simulate, split_into_parts(items, _MIN_WORKLOADS_FOR_PARALLEL), on_progress
-    )
-    on_progress("workloads", len(items), len(items))
+    parts = split_into_parts(workloads, _MIN_WORKLOADS_FOR_PARALLEL)
+    summaries_by_part = options.spread(simulate_part, parts, on_progress)
+    on_progress("workloads", len(workloads), len(workloads))
     rollouts = [summary for summaries in summaries_by_part for summary in summaries]
-    names = {summary.workload for summary in rollouts if summary.outcome.finding}
-    stuck = [item for item in items if ObjectName.of(item) in names]
-    order = list(RolloutOutcome)
-    rollouts.sort(
-        key=lambda each: (
-            each.assessment.verdict.rank,
-            order.index(each.outcome) if each.outcome.finding else len(order),
-            each.workload.namespace,
-            each.workload,
-        )
-    )
+    stuck_names = {summary.workload for summary in rollouts if summary.outcome.finding}
+    stuck = [workload for workload in workloads if ObjectName.of(workload) in stuck_names]
+    _sort_worst_first(rollouts)
 
-    def count_helped(edit: AddNode, on_progress: OnProgress) -> int:
-        larger = edit.apply_to_cluster(cluster)
-        worst = replace(options, order="worst")
+    def count_helped(new_node: AddNode, on_progress: OnProgress) -> int:
+        """Return how many of the stuck rollouts are no longer stuck if `new_node` is added."""
+        larger_cluster = new_node.apply_to_cluster(cluster)
+        worst_case = replace(options, order="worst")
         separate_plane = control_plane.with_separate_caches()
         reports = (
             simulate_upgrade(
-                larger.snapshot, [default_change(item, snapshot)], setup, worst, separate_plane
+                larger_cluster.snapshot,
+                [default_change(workload, snapshot)],
+                setup,
+                worst_case,
+                separate_plane,
             )
-            for item in stuck[:_MAX_ROLLOUTS_WITH_EXTRA_NODE]
+            for workload in stuck[:_MAX_ROLLOUTS_WITH_EXTRA_NODE]
         )
         return sum(not report.outcome.finding for report in reports)
 
-    edits = new_nodes_by_size(cluster)[:_MAX_NODE_SIZES] if stuck else []
-    is_much_work = edits and len(stuck) >= _MAX_ROLLOUTS_WITH_EXTRA_NODE
-    spread = options.spread if is_much_work else map_sequentially
-    helped = spread(count_helped, edits, on_progress)
+    new_nodes = new_nodes_by_size(cluster)[:_MAX_NODE_SIZES] if stuck else []
+    is_worth_parallel = new_nodes and len(stuck) >= _MAX_ROLLOUTS_WITH_EXTRA_NODE
+    map_function = options.spread if is_worth_parallel else map_sequentially
+    helped_counts = map_function(count_helped, new_nodes, on_progress)
+    is_all_proved = all(rollout.proved for rollout in rollouts)
     return RolloutList(
         scheduler=setup.scheduler.name,
         version_assumed=setup.version_assumed,
         rollouts=tuple(rollouts),
-        not_checked=tuple(left_out),
-        why_not_checked=", or ".join(dict.fromkeys(left_out.values())),
+        not_checked=tuple(not_checked),
+        why_not_checked=", or ".join(dict.fromkeys(not_checked.values())),
         rows=(
-            *map(assumption_row, _gaps_for_all(snapshot, items, rollouts, options)),
+            *map(
+                assumption_row, _describe_health_assumptions(snapshot, workloads, rollouts, options)
+            ),
             *shared_rows(options, snapshot, setup),
-            *Assessment.across([each.assessment for each in rollouts]).check_rows(),
+            *Assessment.across([rollout.assessment for rollout in rollouts]).check_rows(),
         ),
-        room={edit.message: count for edit, count in zip(edits, helped, strict=True)},
+        room={node.message: count for node, count in zip(new_nodes, helped_counts, strict=True)},
         assumptions=()
-        if all(rollout.proved for rollout in rollouts)
-        else tuple(_assumptions_for_all(options, len(extra))),
+        if is_all_proved
+        else tuple(_describe_general_assumptions(options, len(competing_pods))),
     )
 
 
-def _restartable(state: InitialState, namespace: str | None) -> list[Rollable]:
-    """Return the workloads with rollouts.
+def _is_safe_without_simulation(workload: Rollable, capacity_proof: CapacityProof) -> bool:
+    """Return whether spare capacity proves that the rollout completes and keeps enough pods up."""
+    return (
+        capacity_proof.proves(workload)
+        and capacity_proof.stays_up(workload)
+        and not capacity_proof.needs_simulation(workload)
+    )
 
-    An operator that deletes pods stands for its StatefulSets.
+
+def _sort_worst_first(rollouts: list[RolloutSummary]) -> None:
+    """Sort the list in place by verdict, then with the stuck rollouts first, then by name."""
+    outcomes = list(RolloutOutcome)
+    rollouts.sort(
+        key=lambda rollout: (
+            rollout.assessment.verdict.rank,
+            outcomes.index(rollout.outcome) if rollout.outcome.finding else len(outcomes),
+            rollout.workload.namespace,
+            rollout.workload,
+        )
+    )
+
+
+def _find_unchecked_workloads(
+    state: InitialState,
+    simulated: Sequence[Rollable],
+    unread_owners: Sequence[Owner],
+    namespace: str | None,
+) -> dict[ObjectName, str]:
+    """Return the workloads that have pods but cannot be simulated, each with the reason.
+
+    `unread_owners` are custom workloads, such as CloneSets, that are known only from their pods.
+    """
+    unread = [ObjectName(*owner) for owner in unread_owners if namespace in (None, owner.namespace)]
+    reasons = dict.fromkeys(unread, "custom resources of that kind were not read")
+    other_reasons = _find_owners_of_other_pods(state, simulated, namespace)
+    # The kinds in `other_reasons` have no API group, so strip it in order to recognize duplicates.
+    duplicates = {(name.kind.partition(".")[0], name.namespace, name.name) for name in unread}
+    for name in sorted(other_reasons.keys() - unread):
+        if name.parts not in duplicates:
+            reasons[name] = other_reasons[name]
+    return reasons
+
+
+def _find_restartable_workloads(state: InitialState, namespace: str | None) -> list[Rollable]:
+    """Return the workloads whose rollouts can be simulated.
+
+    Some operators delete the outdated pods of their StatefulSets themselves. The operator's custom
+    resource is then returned in place of those StatefulSets, which are called its *members*.
     """
     store = state.store
-    operated = [
-        item
-        for item in store.workloads.values()
-        if isinstance(item, Rollable) and item.deletes_pods_of_members
-        if namespace in (None, item.namespace)
+    custom_resources = [
+        workload
+        for workload in store.workloads.values()
+        if isinstance(workload, Rollable) and workload.deletes_pods_of_members
+        if namespace in (None, workload.namespace)
     ]
-    members = {member for item in operated for member in store.replica_sets_of(Owner.of(item))}
-    items = rollables(state.snapshot, namespace)
-    return [*(item for item in items if Owner.of(item) not in members), *operated]
+    members: set[Owner] = set()
+    for resource in custom_resources:
+        members.update(store.replica_sets_of(Owner.of(resource)))
+    workloads = rollables(state.snapshot, namespace)
+    independent = [workload for workload in workloads if Owner.of(workload) not in members]
+    return [*independent, *custom_resources]
 
 
-def _unlisted_owners(
-    state: InitialState, items: Sequence[Rollable], namespace: str | None
+def _find_owners_of_other_pods(
+    state: InitialState, simulated: Sequence[Rollable], namespace: str | None
 ) -> dict[ObjectName, str]:
-    """Return the owners of lasting pods that no listed rollout has, each with the reason."""
+    """Return the owners of the long-running pods that belong to no `simulated` workload.
+
+    The value for each owner is the reason why its rollout is not simulated.
+    """
     snapshot = state.snapshot
-    found = dict[ObjectName, str]()
-    listed = {live.key for item in items for live in active_pods_of(Owner.of(item), state.store)}
-    for owner, keys in keys_by_controller(snapshot.all(Pod)).items():
-        if owner is None or namespace not in (None, owner.namespace) or listed.intersection(keys):
+    reasons: dict[ObjectName, str] = {}
+    simulated_pod_keys = {
+        pod.key for workload in simulated for pod in active_pods_of(Owner.of(workload), state.store)
+    }
+    for owner, pod_keys in keys_by_controller(snapshot.all(Pod)).items():
+        if owner is None or namespace not in (None, owner.namespace):
             continue
-        for pod in active_pods(snapshot.all(Pod)[key] for key in keys)[:1]:
-            if pod.spec.restart_policy not in ("", "Always") or rollable_owner(pod, snapshot):
-                continue
-            if custom := operator_of_pod(pod, snapshot):
-                found[ObjectName(custom.kind, pod.namespace, custom.name)] = CANNOT_SIMULATE
-            elif (top := top_controller_of(pod, snapshot)) and workload_kind(top) in ROLLED_OUT:
-                found.setdefault(ObjectName(top.kind, pod.namespace, top.name), _NOT_IN_INPUT)
-    return found
+        if simulated_pod_keys.intersection(pod_keys):
+            continue
+        pods = active_pods(snapshot.all(Pod)[key] for key in pod_keys)
+        if not pods:
+            continue
+        pod = pods[0]  # One pod stands for all pods of its controller.
+        runs_to_completion = pod.spec.restart_policy not in ("", "Always")
+        if runs_to_completion or rollable_owner(pod, snapshot):
+            continue
+        if resource := operator_of_pod(pod, snapshot):
+            reasons[ObjectName(resource.kind, pod.namespace, resource.name)] = CANNOT_SIMULATE
+        elif (top := top_controller_of(pod, snapshot)) and workload_kind(top) in ROLLED_OUT:
+            reasons.setdefault(ObjectName(top.kind, pod.namespace, top.name), _NOT_IN_INPUT)
+    return reasons
 
 
-def _as_asked_alone(summary: RolloutSummary, report: RolloutReport) -> RolloutSummary:
-    """Give a summary the reason for its verdict, which a doubt or a pause must not replace."""
+def _with_cause_of_verdict(summary: RolloutSummary, report: RolloutReport) -> RolloutSummary:
+    """Return the summary with the reason that the workload's full report gives for its verdict.
+
+    A rollout that is not stuck may still have a risk. The first risk then becomes the `cause`,
+    unless it only says that the rollout is held, as by a pause.
+    """
     risks = report.assessment.risks
-    is_other = risks and not summary.outcome.finding and risks[0].code is not RiskCode.HELD
+    cause = summary.cause
+    if risks and not summary.outcome.finding and risks[0].code is not RiskCode.HELD:
+        cause = risks[0].message
+    assumption_rows = tuple(row for row in report.rows if row.label is Label.ASSUMES)
     return replace(
-        summary,
-        cause=risks[0].message if is_other else summary.cause,
-        rows=tuple(row for row in report.rows if row.label is Label.ASSUMES and risks),
-        ends_well=report.ends_well,
+        summary, cause=cause, rows=assumption_rows if risks else (), ends_well=report.ends_well
     )
 
 
-def _gaps_for_all(
+def _describe_health_assumptions(
     snapshot: Snapshot,
-    items: Sequence[Rollable],
+    workloads: Sequence[Rollable],
     rollouts: Sequence[RolloutSummary],
     options: UpgradeOptions,
 ) -> Iterator[str]:
+    """Yield what the simulations assume about the pods' readiness and about operators."""
     if options.never_ready:
         yield NEVER_READY
-    operated = [item for item in items if item.members]
+    operated = [workload for workload in workloads if workload.members]
     unhealthy = {ObjectName.of(item) for item in operated if has_bad_health(item, snapshot)}
-    held = {each.workload for each in rollouts if each.outcome is RolloutOutcome.HELD}
+    held = {rollout.workload for rollout in rollouts if rollout.outcome is RolloutOutcome.HELD}
     if recovering := sorted(map(str, unhealthy - held)):
         yield f"the health of {join_few_names(recovering)} recovers"
     if len(unhealthy) < len(operated):
         yield f"the {'other ' if unhealthy else ''}applications that operators run stay healthy"
-    assumed = {each.workload.kind for each in rollouts if each.controller_basis is Basis.ASSUMED}
-    if assumed:
-        yield f"the pods of {join_few_names(sorted(assumed))} are replaced one at a time"
+    kinds_of_unknown_controllers = {
+        rollout.workload.kind for rollout in rollouts if rollout.controller_basis is Basis.ASSUMED
+    }
+    if kinds_of_unknown_controllers:
+        kinds = join_few_names(sorted(kinds_of_unknown_controllers))
+        yield f"the pods of {kinds} are replaced one at a time"
 
 
 def simulate_together(
     snapshot: Snapshot, items: Sequence[Rollable], setup: Setup, options: UpgradeOptions
 ) -> RolloutList:
     """Simulate workloads that change at the same time, and return one summary for each."""
-    common = shared_rows(options, snapshot, setup)
+    common_rows = shared_rows(options, snapshot, setup)
     options = replace(options, fixes=False, undo=False, with_outlook=False, rows=())
     control_plane = control_plane_of(setup, snapshot)
     cluster = control_plane.initial_state(snapshot).cluster
     reports = [simulate_upgrade(snapshot, [item], setup, options, control_plane) for item in items]
     rollouts = []
     for item, report in zip(items, reports, strict=True):
-        summary = _summary(item, report, cluster, setup)
+        summary = _summarize_rollout(item, report, cluster, setup)
         change = ", ".join(report.change) or "nothing to roll out"
-        warnings = (row for row in report.rows if is_warning(row) and row not in common)
-        own = (row for row in warnings if row.label is not Label.ASSUMES)
-        if report.outcome is RolloutOutcome.COMPLETES:  # the verdict has the harm of the others
+        warnings = (row for row in report.rows if is_warning(row) and row not in common_rows)
+        entry_rows = (row for row in warnings if row.label is not Label.ASSUMES)
+        if report.outcome is RolloutOutcome.COMPLETES:
+            # The assessment also has the risks for other workloads. Show only this workload's.
             risks = (risk for risk in report.assessment.risks if risk.workload == report.workload)
             summary = replace(summary, cause=next((risk.message for risk in risks), ""))
-        rollouts.append(replace(summary, reason=summary.reason or change, rows=tuple(own)))
-    whole = Assessment.across([report.assessment for report in reports])
-    shared = set.intersection(*(set(report.assumptions) for report in reports))
+        rollouts.append(replace(summary, reason=summary.reason or change, rows=tuple(entry_rows)))
+    rollouts.sort(key=lambda rollout: list(RolloutOutcome).index(rollout.outcome))
+    combined = Assessment.across([report.assessment for report in reports])
+    assumption_rows = (row for row in combined.rows() if row.label is Label.ASSUMES)
+    common_assumptions = set.intersection(*(set(report.assumptions) for report in reports))
     return RolloutList(
         scheduler=setup.scheduler.name,
         version_assumed=setup.version_assumed,
-        rollouts=tuple(sorted(rollouts, key=lambda each: list(RolloutOutcome).index(each.outcome))),
+        rollouts=tuple(rollouts),
         together=True,
-        rows=in_label_order(
-            (*common, *(row for row in whole.rows() if row.label is Label.ASSUMES))
-        ),
-        assumptions=tuple(text for text in reports[0].assumptions if text in shared),
+        rows=in_label_order((*common_rows, *assumption_rows)),
+        assumptions=tuple(text for text in reports[0].assumptions if text in common_assumptions),
     )
 
 
 def not_simulated(setup: Setup, workloads: Iterable[ObjectName], why: str) -> RolloutList:
-    """Return the answer that none of the workloads is checked."""
+    """Return a report that lists the workloads as not checked, with `why` as the reason."""
     return RolloutList(
         scheduler=setup.scheduler.name,
         version_assumed=setup.version_assumed,
@@ -299,21 +365,24 @@ def not_simulated(setup: Setup, workloads: Iterable[ObjectName], why: str) -> Ro
     )
 
 
-def _summary(
+def _summarize_rollout(
     item: Rollable, report: RolloutReport, cluster: ClusterView, setup: Setup
 ) -> RolloutSummary:
+    """Condense the full report on the rollout of `item` into an entry of the list."""
     run = report.worst
-    finding = report.outcome.finding
-    reason = run.reason or (report.strategy if finding else "")
+    may_get_stuck = report.outcome.finding
+    reason = run.reason or (report.strategy if may_get_stuck else "")
     if report.new_pod is not None:
         reason = f"{report.condition}, {run.reason}"
     cause = report.cause
-    if finding and run.named_step:
+    if may_get_stuck and run.named_step:
         cause = f"at {run.named_step}, {cause}"
-    missing = ""
-    if finding:
+    missing_capacity = ""
+    competing_pods: tuple[str, ...] = ()
+    if may_get_stuck:
         pod = next_pod_of(item, Admission(cluster.snapshot, setup.server))
-        missing = format_requests(cluster.view(pod).spec_requests)
+        missing_capacity = format_requests(cluster.view(pod).spec_requests)
+        competing_pods = tuple(dict.fromkeys(competitor.pod for competitor in run.thieves))
     return RolloutSummary(
         report.workload,
         report.outcome,
@@ -322,10 +391,8 @@ def _summary(
         steps=run.steps,
         controller_basis=report.controller_basis,
         reason=reason,
-        thieves=tuple(dict.fromkeys(competitor.pod for competitor in run.thieves))
-        if finding
-        else (),
-        missing=missing,
+        thieves=competing_pods,
+        missing=missing_capacity,
         cause=cause,
         effects=report.effects,
         assessment=report.assessment,
@@ -333,12 +400,17 @@ def _summary(
     )
 
 
-def _assumptions_for_all(options: UpgradeOptions, extra: int) -> Iterator[str]:
+def _describe_general_assumptions(options: UpgradeOptions, competitor_count: int) -> Iterator[str]:
+    """Yield what the simulations assume about timing and about new pods.
+
+    `competitor_count` is the number of workloads whose next pod would need the room a rollout
+    frees.
+    """
     yield describe_timing(options.timing)
-    if extra and options.order != "best":
+    if competitor_count and options.order != "best":
         yield (
-            f"new pods of {format_count(extra, 'workload')} would need the freed room: at most "
-            f"{MAX_SIMULATED_CASES} cases are simulated for each rollout"
+            f"new pods of {format_count(competitor_count, 'workload')} would need the freed room: "
+            f"at most {MAX_SIMULATED_CASES} cases are simulated for each rollout"
         )
     else:
         yield NO_NEW_PODS

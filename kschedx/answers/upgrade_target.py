@@ -1,4 +1,10 @@
-"""Selection of the workload for `simulate-upgrade`, and application of the requested change."""
+"""Finds the workload that `kschedx simulate-upgrade` is asked about, changes it and simulates it.
+
+Start at `simulate_change`. The *target* is the name that the user types: an ordinary workload such
+as "deploy/web", or the custom resource of an operator, such as "kafka/main". `Rollable` is any
+workload that has rollouts. `NamedPods` is the `Rollable` that stands for the pods of one custom
+resource, and its `members` are their direct owners, usually StatefulSets.
+"""
 
 from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
@@ -81,23 +87,26 @@ def find_workload(snapshot: Snapshot, target: str, namespace: str | None) -> Rol
     Without a namespace, all namespaces are searched. Raises KschedxError unless exactly one
     workload matches.
     """
-    first, slash, rest = target.partition("/")
+    kind_word, slash, rest = target.partition("/")
     if slash:
-        kind = parse_kind(first)
-        inner, slash, name = rest.partition("/")
-        if kind.type in ROLLED_OUT:
-            namespace = inner if slash else namespace
-            item = find_of_kind(snapshot, kind, name or inner, namespace)
-            item = labelled_owner(item, snapshot) or item  # a LeaderWorkerSet, not its StatefulSet
-            assert isinstance(item, Rollable)
-            return item
-        raise UsageError(
-            "not-a-workload",
-            f"{kind.name} has no rollouts",
-            hint=f"name a {ROLLABLE_KINDS}",
-        )
-    items = rollables(snapshot, namespace)
-    matches = matches_by_name(snapshot, items, target, namespace)
+        kind = parse_kind(kind_word)
+        if kind.type not in ROLLED_OUT:
+            raise UsageError(
+                "not-a-workload",
+                f"{kind.name} has no rollouts",
+                hint=f"name a {ROLLABLE_KINDS}",
+            )
+        first_part, second_slash, second_part = rest.partition("/")
+        if second_slash:
+            namespace = first_part
+        item = find_of_kind(snapshot, kind, second_part or first_part, namespace)
+        # If the StatefulSet belongs to a LeaderWorkerSet, that owner decides how it rolls out.
+        item = labelled_owner(item, snapshot) or item
+        assert isinstance(item, Rollable)
+        return item
+
+    workloads = rollables(snapshot, namespace)
+    matches = matches_by_name(snapshot, workloads, target, namespace)
     if len(matches) == 1:
         return matches[0]
     if matches:
@@ -107,12 +116,12 @@ def find_workload(snapshot: Snapshot, target: str, namespace: str | None) -> Rol
             f"{len(matches)} workloads are named {target}: {names}",
             hint=f"choose one: {full_name(matches[0])}",
         )
-    full_names = {item.name: full_name(item) for item in items}
+    full_names = {workload.name: full_name(workload) for workload in workloads}
     similar = [full_names[name] for name in closest_names(target, full_names)]
     raise KschedxError(
         "no-such-workload",
         f"no {ROLLABLE_KINDS} {target}",
-        hint=f"similar names: {', '.join(similar)}" if similar else f"there are {len(items)}",
+        hint=f"similar names: {', '.join(similar)}" if similar else f"there are {len(workloads)}",
     )
 
 
@@ -121,7 +130,8 @@ def apply_requested_change(item: Rollable, change: RequestedChange, snapshot: Sn
 
     Raises KschedxError for a change that does not apply to the workload.
     """
-    if item.not_simulated:  # the answer says so, and there may be no template to change
+    if item.not_simulated:
+        # The answer will say that the workload is not simulated. It may have no template to change.
         return item
     before = item
     for container, image in change.images:
@@ -131,34 +141,41 @@ def apply_requested_change(item: Rollable, change: RequestedChange, snapshot: Sn
     if change.replicas is not None:
         item = with_replicas(item, change.replicas)
     refusals = list(item.validate_update(before, (), ()))
-    if isinstance(item, NamedPods) and change.requests and (place := _place_of(item, snapshot)):
-        refusals += filter(None, [refused_request(place)])
-        item = item.with_each_template(_raise_limits) if place.additions.raises_limits else item
-    for refused in refusals:
-        raise KschedxError("immutable-field", f"{ObjectName.of(item)}: {refusal_message(refused)}")
+    if (
+        isinstance(item, NamedPods)
+        and change.requests
+        and (resource := _build_changed_resource(item, snapshot))
+    ):
+        # An operator may reject the new requests in its webhook, or raise the limits to match them.
+        if refusal := refused_request(resource):
+            refusals.append(refusal)
+        if resource.additions.raises_limits:
+            item = item.with_each_template(_raise_limits)
+    if refusals:
+        message = f"{ObjectName.of(item)}: {refusal_message(refusals[0])}"
+        raise KschedxError("immutable-field", message)
     return item
 
 
-def _place_of(item: NamedPods, snapshot: Snapshot) -> ResourcePart | None:
-    """Return the operator's resource with the amounts of the main container, if it has one set."""
-    key = item.group, item.resource_kind
-    main = next(
-        (
-            container
-            for container in item.template.spec.containers
-            if container.name == item.container
-        ),
-        None,
-    )
-    if key not in COMPARED or OWNER_KINDS[key].parts or main is None:
+def _build_changed_resource(item: NamedPods, snapshot: Snapshot) -> ResourcePart | None:
+    """Return the custom resource of `item`, with the requests and limits of its main container.
+
+    Return None if the resource describes several sets of pods, if the main container is unknown, or
+    if kschedx's model of this operator was not compared with the real operator.
+    """
+    group_and_kind = (item.group, item.resource_kind)
+    containers = item.template.spec.containers
+    main = next((container for container in containers if container.name == item.container), None)
+    if group_and_kind not in COMPARED or OWNER_KINDS[group_and_kind].parts or main is None:
         return None
-    stored = snapshot.custom_resource(*key, item.namespace, item.name)
-    path = OWNER_KINDS[key].read_paths[RESOURCES]
+    stored = snapshot.custom_resource(*group_and_kind, item.namespace, item.name)
+    path = OWNER_KINDS[group_and_kind].read_paths[RESOURCES]
     spec = with_value(stored.spec if stored else {}, path, as_document(main.resources))
-    return ResourcePart(TYPES[key](metadata=item.metadata, spec=spec))
+    return ResourcePart(TYPES[group_and_kind](metadata=item.metadata, spec=spec))
 
 
 def _raise_limits(template: PodTemplate) -> PodTemplate:
+    """Return the template with each limit that is below its request raised to that request."""
     containers = []
     for container in template.spec.containers:
         stated = container.resources
@@ -168,28 +185,37 @@ def _raise_limits(template: PodTemplate) -> PodTemplate:
 
 
 class _OperatedTarget(Record):
-    """An object that the user can name, and the operator's workload with its pods selected."""
+    """An object that the user can name, and whose pods an operator replaces.
+
+    That is a custom resource, a part of one such as a KafkaNodePool, or one of its StatefulSets.
+    """
 
     name: ObjectName
     group: str
+    """The API group of the named object."""
     item: NamedPods
+    """All pods of the custom resource. A change applies only to those of the named object."""
 
     @property
-    def word(self) -> str:
-        """The target as the user can type it."""
+    def full_name(self) -> str:
+        """The name as the user can type it, such as "kafka/prod/main"."""
         return f"{self.name.kind.lower()}/{self.name.namespace}/{self.name.name}"
 
     def is_called(self, word: str) -> bool:
+        """Return whether `word` is a name for this object's kind."""
         return Operated(self.group, self.name.kind, self.name.name).is_called(word)
 
     def scaled_to(self, replicas: int, snapshot: Snapshot) -> NamedPods:
         """Return the workload with `replicas` pods in its StatefulSet, or in each of its shards.
 
-        Raises UsageError if nothing shows what a further pod looks like, or which set gets it.
+        Raises UsageError if the pods do not belong to StatefulSets, whose templates show what a new
+        pod looks like, or if it is unclear which of several StatefulSets is to be scaled.
         """
         item = self.item
-        sets = [snapshot.get(StatefulSet, f"{item.namespace}/{m.name}") for m in item.members]
-        if None in sets or (len(sets) > 1 and item.deletes_pods):
+        stateful_sets = [
+            snapshot.get(StatefulSet, f"{item.namespace}/{member.name}") for member in item.members
+        ]
+        if None in stateful_sets or (len(stateful_sets) > 1 and item.deletes_pods):
             raise UsageError(
                 "no-replicas",
                 f"--replicas does not apply to {self.name}, whose pods are not one StatefulSet",
@@ -202,7 +228,7 @@ class _OperatedTarget(Record):
         return item
 
 
-def _find_operated(
+def _find_operated_target(
     snapshot: Snapshot, target: str, namespace: str | None
 ) -> _OperatedTarget | None:
     """Find the custom resource named "NAME", "KIND/NAME" or "KIND/NAMESPACE/NAME" by its pods.
@@ -210,116 +236,169 @@ def _find_operated(
     Return None if no pods belong to a resource of that kind or, without a kind, of that name.
     Raises KschedxError if several match, or if only other resources of the kind have pods.
     """
-    word, namespace, name = _parts(target, namespace)
-    of_kind = [each for each in _targets(snapshot) if word is None or each.is_called(word)]
-    named = [each for each in of_kind if each.name.name == name]
-    matches = [each for each in named if namespace in (None, each.name.namespace)]
-    matches = [m for m in matches if m.name.namespace == snapshot.context_namespace] or matches
+    kind_word, namespace, name = _split_target(target, namespace)
+    of_kind = _list_operated_targets_of_kind(snapshot, kind_word)
+    with_name = [resource for resource in of_kind if resource.name.name == name]
+    matches = [resource for resource in with_name if namespace in (None, resource.name.namespace)]
+    # Prefer a match in the namespace of the current kubeconfig context.
+    in_context = [match for match in matches if match.name.namespace == snapshot.context_namespace]
+    matches = in_context or matches
     if len(matches) > 1:
+        names = ", ".join(match.full_name for match in matches)
         raise KschedxError(
             "ambiguous-workload",
-            f"{len(matches)} workloads are named {name}: {', '.join(m.word for m in matches)}",
-            hint=f"choose one: {matches[0].word}",
+            f"{len(matches)} workloads are named {name}: {names}",
+            hint=f"choose one: {matches[0].full_name}",
         )
-    if matches or word is None or not of_kind:
-        return next(iter(matches), None)
-    words = {each.name.name: each.word for each in of_kind}
-    similar = closest_names(name, words) or list(words)
+    if matches:
+        return matches[0]
+    if kind_word is None or not of_kind:
+        return None
+    full_names = {resource.name.name: resource.full_name for resource in of_kind}
+    suggestions = closest_names(name, full_names) or list(full_names)
     place = f"{namespace}/" if namespace else ""
     raise KschedxError(
         "no-such-workload",
         f"found no pods of {of_kind[0].name.kind} {place}{name}",
-        hint=did_you_mean([words[each] for each in similar]),
+        hint=did_you_mean([full_names[suggestion] for suggestion in suggestions]),
     )
 
 
+def _list_operated_targets_of_kind(
+    snapshot: Snapshot, kind_word: str | None
+) -> list[_OperatedTarget]:
+    """Return the targets of the kind that `kind_word` names, or of all kinds if it is None."""
+    targets = _list_operated_targets(snapshot)
+    return [target for target in targets if kind_word is None or target.is_called(kind_word)]
+
+
 def _find_paused(snapshot: Snapshot, target: str, namespace: str | None) -> CustomResource | None:
-    """Find the paused or hibernated resource that `target` names, unless that also means pods."""
-    word, namespace, name = _parts(target, namespace)
+    """Find the paused or hibernated custom resource that `target` names.
+
+    Return None if there is none, or if `target` also matches something that can be simulated: a
+    custom resource with pods, or an ordinary workload.
+    """
+    kind_word, namespace, name = _split_target(target, namespace)
     paused = [
-        item
-        for item in resources_in(snapshot)
-        if item.name == name and namespace in (None, item.namespace) and item.pause
-        if word is None or Operated(item.group, item.kind, name).is_called(word)
+        resource
+        for resource in resources_in(snapshot)
+        if resource.name == name and namespace in (None, resource.namespace) and resource.pause
+        if kind_word is None or Operated(resource.group, resource.kind, name).is_called(kind_word)
     ]
     if not paused:
         return None
-    others = [each.name for each in _targets(snapshot) if word is None or each.is_called(word)]
-    others += map(ObjectName.of, rollables(snapshot) if word is None else ())
-    has_pods = any(each.name == name and namespace in (None, each.namespace) for each in others)
+    others = [operated.name for operated in _list_operated_targets_of_kind(snapshot, kind_word)]
+    if kind_word is None:
+        others += map(ObjectName.of, rollables(snapshot))
+    has_pods = any(other.name == name and namespace in (None, other.namespace) for other in others)
     return None if has_pods else paused[0]
 
 
-def _parts(target: str, namespace: str | None) -> tuple[str | None, str | None, str]:
-    """Return the kind, namespace and name in "NAME", "KIND/NAME" or "KIND/NAMESPACE/NAME"."""
-    word, slash, rest = target.partition("/")
-    inner, _, name = rest.rpartition("/")
-    return (word, inner or namespace, name) if slash else (None, namespace, target)
+def _split_target(target: str, namespace: str | None) -> tuple[str | None, str | None, str]:
+    """Return the kind, namespace and name in "NAME", "KIND/NAME" or "KIND/NAMESPACE/NAME".
+
+    If the target has no kind, that is None. If it has no namespace, `namespace` is returned.
+    """
+    kind_word, slash, rest = target.partition("/")
+    if not slash:
+        return None, namespace, target
+    target_namespace, _, name = rest.rpartition("/")
+    return kind_word, target_namespace or namespace, name
 
 
-def _operator_of_set(snapshot: Snapshot, stateful_set: Rollable) -> _OperatedTarget | None:
-    """Return the operator that deletes the pods of an OnDelete StatefulSet; None if none does."""
-    wanted = (stateful_set.kind, stateful_set.name)
-    for item in () if stateful_set.replaces_pods else named_pods(snapshot):
-        names = [p.name for p in item.pods if (p.controller.kind, p.controller.name) == wanted]
-        if names and item.namespace == stateful_set.namespace:
-            return _OperatedTarget(ObjectName.of(stateful_set), "apps", item.selecting(names))
+def _find_operator_of_stateful_set(
+    snapshot: Snapshot, stateful_set: Rollable
+) -> _OperatedTarget | None:
+    """Return an OnDelete StatefulSet as a target whose pods its operator replaces.
+
+    Return None if the workload replaces its pods itself, or if no known operator does.
+    """
+    if stateful_set.replaces_pods:
+        return None
+    controller = (stateful_set.kind, stateful_set.name)
+    for item in named_pods(snapshot):
+        pod_names = [
+            pod.name
+            for pod in item.pods
+            if (pod.controller.kind, pod.controller.name) == controller
+        ]
+        if pod_names and item.namespace == stateful_set.namespace:
+            return _OperatedTarget(ObjectName.of(stateful_set), "apps", item.selecting(pod_names))
     return None
 
 
-def _targets(snapshot: Snapshot) -> Iterator[_OperatedTarget]:
-    """Yield each custom resource with named pods, and each of its parts, such as a node pool."""
+def _list_operated_targets(snapshot: Snapshot) -> Iterator[_OperatedTarget]:
+    """Yield each custom resource whose pods an operator replaces, and each of its parts.
+
+    A part is a custom resource of its own, such as a KafkaNodePool of a Kafka.
+    """
     for item in named_pods(snapshot):
         yield _OperatedTarget(ObjectName.of(item), item.group, item)
-        parts: dict[ObjectName, list[str]] = {}
-        for named in item.pods:
-            pod = snapshot.get(Pod, f"{item.namespace}/{named.name}")
-            top = operator_of_pod(pod, snapshot) if pod is not None else None
-            if top is not None and (top.group, top.kind) in PARTS:
-                name = ObjectName(top.kind, item.namespace, top.name)
-                parts.setdefault(name, []).append(named.name)
-        for name, names in sorted(parts.items()):
+        pod_names_by_part: dict[ObjectName, list[str]] = {}
+        for named_pod in item.pods:
+            pod = snapshot.get(Pod, f"{item.namespace}/{named_pod.name}")
+            owner = operator_of_pod(pod, snapshot) if pod is not None else None
+            if owner is not None and (owner.group, owner.kind) in PARTS:
+                name = ObjectName(owner.kind, item.namespace, owner.name)
+                pod_names_by_part.setdefault(name, []).append(named_pod.name)
+        for name, pod_names in sorted(pod_names_by_part.items()):
             if name != ObjectName.of(item):
-                yield _OperatedTarget(name, item.group, item.selecting(names))
+                yield _OperatedTarget(name, item.group, item.selecting(pod_names))
 
 
-def _custom_resource(target: str, namespace: str | None) -> ObjectName | None:
-    """Return the custom resource that `target` names, if its operator creates pods; else None.
+def _parse_custom_resource_name(target: str, namespace: str | None) -> ObjectName | None:
+    """Return the name in `target` if its kind is a custom resource whose operator creates pods.
 
-    kschedx does not simulate such operators.
+    Return None for any other kind. The object does not have to be in the snapshot.
     """
-    word, *names = target.split("/")
-    known = find_kind(word)
-    kind = pod_making_kind(word) if names and (known is None or known in OPERATED) else None
+    kind_word, *names = target.split("/")
+    known_kind = find_kind(kind_word)
+    may_be_operated = known_kind is None or known_kind in OPERATED
+    kind = pod_making_kind(kind_word) if names and may_be_operated else None
     if kind is None or not all(names):
         return None
-    return ObjectName(kind, names[0] if names[1:] else namespace or "", names[-1])
+    return _make_object_name(kind, names, namespace)
 
 
-def _owner(snapshot: Snapshot, target: str, namespace: str | None) -> ObjectName | None:
-    """Return the owner of pods that `target` names, if kschedx does not know its kind."""
-    is_unknown = find_kind(target.partition("/")[0]) is None
-    found = find_resource(snapshot, target, namespace) if is_unknown else None
-    return ObjectName(found.owner.kind, found.namespace, found.owner.name) if found else None
+def _make_object_name(kind: str, names: Sequence[str], namespace: str | None) -> ObjectName:
+    """Return the name of an object, where `names` is [NAME] or [NAMESPACE, NAME]."""
+    if len(names) > 1:
+        namespace = names[0]
+    return ObjectName(kind, namespace or "", names[-1])
+
+
+def _find_owner_of_unknown_kind(
+    snapshot: Snapshot, target: str, namespace: str | None
+) -> ObjectName | None:
+    """Return the owner of pods that `target` names, if its kind is unknown; else None."""
+    if find_kind(target.partition("/")[0]) is not None:
+        return None
+    resource = find_resource(snapshot, target, namespace)
+    if not resource:
+        return None
+    return ObjectName(resource.owner.kind, resource.namespace, resource.owner.name)
 
 
 def _unread_custom_workload(
     snapshot: Snapshot, target: str, namespace: str | None
 ) -> ObjectName | None:
     """Return the workload that `target` names if its custom kind was not read; else None."""
-    word, *names = target.split("/")
-    kind = find_kind(word) if names and all(names) else None
+    kind_word, *names = target.split("/")
+    kind = find_kind(kind_word) if names and all(names) else None
     if kind is None or not kind.custom or kind.type not in ROLLED_OUT:
         return None
     if snapshot.read(kind.type) or snapshot.all(kind.type):
         return None
-    return ObjectName(kind.name, names[0] if names[1:] else namespace or "", names[-1])
+    return _make_object_name(kind.name, names, namespace)
 
 
-def _without_pods(
+def _answer_if_unread_or_paused(
     snapshot: Snapshot, setup: Setup, target: str, namespace: str | None, change: RequestedChange
 ) -> RolloutList | None:
-    """Return the answer if `target` was not read, or is a paused resource without pods."""
+    """Return a "not checked" answer if `target` was not read, or is paused and has no pods.
+
+    Return None for any other target.
+    """
     if unread := _unread_custom_workload(snapshot, target, namespace):
         return not_simulated(setup, [unread], why_unread(unread.kind))
     if change.to is None and (item := _find_paused(snapshot, target, namespace)):
@@ -328,48 +407,55 @@ def _without_pods(
     return None
 
 
-def _operated(
+def _resolve_if_operated(
     snapshot: Snapshot, target: str, namespace: str | None, change: RequestedChange
 ) -> _OperatedTarget | None:
-    """Return the operator's pods that `target` names; None if it names another workload."""
-    word, slash, _ = target.partition("/")
-    kind = find_kind(word) if slash else None
+    """Return the target if an operator replaces its pods; None if it is an ordinary workload."""
+    kind_word, slash, _ = target.partition("/")
+    kind = find_kind(kind_word) if slash else None
     # "pg" is short for Volcano's PodGroup, which has no rollouts, and for Zalando's postgresql.
     if slash and (kind is None or (kind.custom and kind.type not in ROLLED_OUT)):
-        return _find_operated(snapshot, target, namespace)
+        return _find_operated_target(snapshot, target, namespace)
     if not slash and not matches_by_name(snapshot, rollables(snapshot), target, namespace):
-        return _find_operated(snapshot, target, namespace)
+        return _find_operated_target(snapshot, target, namespace)
     item = find_workload(snapshot, target, namespace)
-    return _operator_of_set(snapshot, item) if change.replicas is None else None
+    return _find_operator_of_stateful_set(snapshot, item) if change.replicas is None else None
 
 
-def _changed(item: Rollable, change: RequestedChange, snapshot: Snapshot) -> Rollable:
+def _apply_edits_or_restart(
+    item: Rollable, change: RequestedChange, snapshot: Snapshot
+) -> Rollable:
+    """Return the workload with the requested edits.
+
+    Without edits, return it as it is if a rollout is under way, and else restarted.
+    """
     if change.has_edits:
         return apply_requested_change(item, change, snapshot)
     return default_change(item, snapshot)
 
 
 def _simulate_operated(
-    found: _OperatedTarget,
+    operated: _OperatedTarget,
     change: RequestedChange,
     snapshot: Snapshot,
     setup: Setup,
     options: UpgradeOptions,
 ) -> RolloutReport | RolloutList:
+    """Simulate how an operator rolls out the change, and report under the name of `operated`."""
     if change.replicas is None:
-        item = _changed(found.item, change, snapshot)
+        item = _apply_edits_or_restart(operated.item, change, snapshot)
     else:
-        item = found.scaled_to(change.replicas, snapshot)
-        known = OWNER_KINDS.get((found.item.group, found.item.resource_kind))
-        if known and not known.scales_down and item.replicas < found.item.replicas:
-            return not_simulated(setup, [found.name], NO_SCALE_DOWN)
+        item = operated.scaled_to(change.replicas, snapshot)
+        owner_kind = OWNER_KINDS.get((operated.item.group, operated.item.resource_kind))
+        if owner_kind and not owner_kind.scales_down and item.replicas < operated.item.replicas:
+            return not_simulated(setup, [operated.name], NO_SCALE_DOWN)
         item = apply_requested_change(item, replace(change, replicas=None), snapshot)
 
     def on_settled(report: RolloutReport, settled: Settled) -> None:
-        options.on_settled(replace(report, workload=found.name), settled)
+        options.on_settled(replace(report, workload=operated.name), settled)
 
     report = simulate_upgrade(snapshot, [item], setup, replace(options, on_settled=on_settled))
-    return replace(report, workload=found.name)
+    return replace(report, workload=operated.name)
 
 
 def simulate_change(
@@ -386,38 +472,64 @@ def simulate_change(
     KschedxError if the named workload does not exist.
     """
     name, namespace = workload
-    if name and (answer := _without_pods(snapshot, setup, name, namespace, change)):
+    edit = (
+        partial(_apply_edits_or_restart, change=change, snapshot=snapshot)
+        if change.has_edits
+        else None
+    )
+    if name and (answer := _answer_if_unread_or_paused(snapshot, setup, name, namespace, change)):
         return answer
-    if name and change.to is None and (found := _operated(snapshot, name, namespace, change)):
-        return _simulate_operated(found, change, snapshot, setup, options)
-    edit = partial(_changed, change=change, snapshot=snapshot) if change.has_edits else None
-    is_operated = name and find_kind(name.partition("/")[0]) in OPERATED
-    if name and is_operated and change.to and (found := _find_operated(snapshot, name, namespace)):
-        return simulate_manifests(
-            snapshot, setup, change.to, SelectedWorkload(found.item, edit), options
-        )
-    if name and (custom := _custom_resource(name, namespace) or _owner(snapshot, name, namespace)):
-        why = CANNOT_SIMULATE
-        if change.to is None and any(custom.kind == kind for _, kind in (*REPLACEMENTS, *PARTS)):
-            why = "its pods or their owners were not read"
-        return not_simulated(setup, [custom], why)
+
+    # The target may be a custom resource whose operator kschedx can simulate.
+    if (
+        name
+        and change.to is None
+        and (operated := _resolve_if_operated(snapshot, name, namespace, change))
+    ):
+        return _simulate_operated(operated, change, snapshot, setup, options)
+    has_operated_kind = name and find_kind(name.partition("/")[0]) in OPERATED
+    if name and has_operated_kind and change.to:
+        operated = _find_operated_target(snapshot, name, namespace)
+        if operated:
+            selection = SelectedWorkload(operated.item, edit)
+            return simulate_manifests(snapshot, setup, change.to, selection, options)
+
+    # Any other custom resource with pods cannot be simulated.
+    if name and (
+        custom := _parse_custom_resource_name(name, namespace)
+        or _find_owner_of_unknown_kind(snapshot, name, namespace)
+    ):
+        return not_simulated(setup, [custom], _explain_unsimulated_resource(custom, change))
+
     old = None if name is None else find_workload(snapshot, name, namespace)
     if old is not None and (owner := unread_owner(old, snapshot)):
         return not_simulated(setup, [ObjectName(*owner)], why_unread(owner.kind))
-    users = users_of_template(old, snapshot) if old and change.replicas is None else []
-    if old is not None and users and not old.replicas:
-        old, *users = users
-    if change.to is None:
-        assert old is not None
-        new = _changed(old, change, snapshot)
-        if snapshot.dry_runs is not None:
-            from kschedx.answers.written_objects import as_asked
+    # An Argo Rollout can borrow the pod template of a Deployment, which then usually has no
+    # replicas. In that case, the report is about the Rollout.
+    template_users = users_of_template(old, snapshot) if old and change.replicas is None else []
+    if old is not None and template_users and not old.replicas:
+        old, *template_users = template_users
+    if change.to is not None:
+        return simulate_manifests(snapshot, setup, change.to, SelectedWorkload(old, edit), options)
 
-            new, write = as_asked(old, new, snapshot, setup)
-            options = replace(options, writes=[write])
-        also = tuple(user.with_template(new.template) for user in users)
-        return simulate_upgrade(snapshot, [new], setup, replace(options, also=options.also + also))
-    return simulate_manifests(snapshot, setup, change.to, SelectedWorkload(old, edit), options)
+    assert old is not None
+    new = _apply_edits_or_restart(old, change, snapshot)
+    if snapshot.dry_runs is not None:  # With --dry-run=server, the real API server has a say.
+        from kschedx.answers.written_objects import as_asked
+
+        new, write = as_asked(old, new, snapshot, setup)
+        options = replace(options, writes=[write])
+    changed_users = tuple(user.with_template(new.template) for user in template_users)
+    options = replace(options, also=options.also + changed_users)
+    return simulate_upgrade(snapshot, [new], setup, options)
+
+
+def _explain_unsimulated_resource(resource: ObjectName, change: RequestedChange) -> str:
+    """Return the reason why the rollout of a custom resource is not simulated."""
+    is_supported_kind = any(resource.kind == kind for _, kind in (*REPLACEMENTS, *PARTS))
+    if change.to is None and is_supported_kind:
+        return "its pods or their owners were not read"
+    return CANNOT_SIMULATE
 
 
 def writes_of_change(
@@ -426,13 +538,15 @@ def writes_of_change(
     workload: tuple[str | None, str | None],
     change: RequestedChange,
 ) -> Sequence[Write]:
-    """Return the writes that `simulate_change` would make, without a simulation."""
+    """Return the writes to the API server that the change consists of, without a simulation."""
     from kschedx.answers.written_objects import write_of_edit, writes_of_manifests
 
     if change.to is not None:
         return writes_of_manifests(snapshot, change.to, setup)
+    name, namespace = workload
     try:
-        old = find_workload(snapshot, workload[0] or "", workload[1])
-        return [write_of_edit(old, _changed(old, change, snapshot), snapshot, setup)]
-    except KschedxError:  # the answer says why, or is about an operator's resource
+        old = find_workload(snapshot, name or "", namespace)
+        return [write_of_edit(old, _apply_edits_or_restart(old, change, snapshot), snapshot, setup)]
+    except KschedxError:
+        # Either `simulate_change` will report this error, or the target is an operator's resource.
         return ()

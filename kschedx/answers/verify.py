@@ -1,4 +1,10 @@
-"""The `verify` command's answer: a comparison of the replay with the real scheduler's results."""
+"""Answers `kschedx verify`: does kschedx's model of the scheduler agree with the real one?
+
+To *replay* a pod is to compute what the scheduler would decide about it. For a Pending pod, the
+replay's message is compared with the one that the real scheduler has recorded. A pod that already
+has a node is checked against that node. If the node would reject the pod now, for example because a
+label has changed, that is called *drift*.
+"""
 
 from collections import Counter
 from collections.abc import Sequence
@@ -39,37 +45,38 @@ def verify(
     """Replay the pods of one or all namespaces, and compare with the real scheduler's results."""
     setup.scheduler.require(Ability.FILTER_NODE)
     verifier = _Verifier(snapshot, setup, on_progress)
-    wanted = [p for p in snapshot.all(Pod).values() if namespace in (None, p.namespace)]
-    verifier.compare_pending(
-        [p for p in wanted if p.key in verifier.cluster.waiting and not p.terminating]
-    )
-    verifier.check_placed(
-        [p for p in wanted if p.spec.node_name and not p.terminal and not p.terminating]
-    )
+    in_namespace = [pod for pod in snapshot.all(Pod).values() if namespace in (None, pod.namespace)]
+    pods = [pod for pod in in_namespace if not pod.terminating]
+    verifier.compare_pending([pod for pod in pods if pod.key in verifier.cluster.waiting])
+    verifier.check_placed([pod for pod in pods if pod.spec.node_name and not pod.terminal])
     return verifier.report()
 
 
 class _Verifier:
+    """Replays pods, and collects the results for the report."""
+
     def __init__(self, snapshot: Snapshot, setup: Setup, on_progress: OnProgress) -> None:
         self._setup = setup
         self._scheduler = setup.scheduler
         self.cluster = setup.view_of(snapshot, self._scheduler)
-        self._no_nodes = not self.cluster.nodes and not snapshot.read(Node)
+        self._nodes_not_read = not self.cluster.nodes and not snapshot.read(Node)
         self._on_progress = on_progress
-        self._pending: Counter[AgreementStatus] = Counter()
+        self._pending_counts: Counter[AgreementStatus] = Counter()
         self._disagreements: list[Disagreement] = []
         self._not_compared: list[SkippedPod] = []
-        self._placed = 0
+        self._placed_count = 0
         self._drifted: list[Drift] = []
         self._not_checked: list[SkippedPod] = []
         self._not_modelled: set[str] = set()
-        self._shared: tuple[str, Rules] | None = None
+        self._last_rules: Rules | None = None
+        self._last_equivalence_key = ""
 
     def compare_pending(self, pods: Sequence[Pod]) -> None:
+        """Compare the replay of each Pending pod with the scheduler's recorded message."""
         for done, pod in enumerate(pods, 1):
             reference = PodReference.of(pod)
-            (agreement, replayed) = self._compare(pod)
-            self._pending[agreement.status] += 1
+            agreement, replayed_message = self._compare(pod)
+            self._pending_counts[agreement.status] += 1
             if agreement.status is AgreementStatus.DIFFERS:
                 self._disagreements.append(
                     Disagreement(
@@ -77,7 +84,7 @@ class _Verifier:
                         agreement.difference,
                         agreement.recorded,
                         agreement.recorded_at,
-                        replayed,
+                        replayed_message,
                     )
                 )
             elif agreement.status is AgreementStatus.NOT_COMPARABLE:
@@ -86,17 +93,18 @@ class _Verifier:
 
     def _compare(self, pod: Pod) -> tuple[Agreement, str]:
         """Return how the replay compares with the recorded message, and the replay's message."""
-        if self._no_nodes:
+        if self._nodes_not_read:
             return _not_comparable(NO_NODES)
-        other = self._setup.scheduler_for(pod)
-        if other is not self._scheduler:
-            return _not_comparable(f"{other.name} decides about it")
+        pod_scheduler = self._setup.scheduler_for(pod)
+        if pod_scheduler is not self._scheduler:
+            return _not_comparable(f"{pod_scheduler.name} decides about it")
         view = self.cluster.waiting[pod.key]
         attempt = self._scheduler.attempt(view, self.cluster, every_rule=False)
         self._not_modelled.update(attempt.not_modelled)
         agreement = compare(
             pod, Replayed.of(attempt, has_what_if_changes=self.cluster.snapshot.has_what_if_changes)
         )
+        # `instead_of` is the cluster's version if kschedx replays another one in its place.
         if agreement.same_reasons and (version := self._setup.server.instead_of):
             return _not_comparable(f"the same reasons, in the wording of {version}")
         if agreement.status is AgreementStatus.DIFFERS and self.cluster.snapshot.lacks_pods:
@@ -104,17 +112,19 @@ class _Verifier:
         return agreement, attempt.message
 
     def check_placed(self, pods: Sequence[Pod]) -> None:
+        """Check whether each scheduled pod would still be allowed on its node."""
         # Pods of one workload come one after the other, so that they share prepared rules.
         for done, pod in enumerate(sorted(pods, key=_workload_sort_key), 1):
             why_not = self._why_not_checked(pod)
             if why_not:
                 self._not_checked.append(SkippedPod(PodReference.of(pod), why_not))
-            elif MIRROR not in pod.metadata.annotations:
+            elif MIRROR not in pod.metadata.annotations:  # Static pods bypass the scheduler.
                 self._replay_on_node(pod)
             self._on_progress("placed pods", done, len(pods))
 
     def _why_not_checked(self, pod: Pod) -> str:
-        if self._no_nodes:
+        """Return why a scheduled pod cannot be checked against its node; empty if it can."""
+        if self._nodes_not_read:
             return NO_NODES
         if pod.spec.node_name not in self.cluster.nodes:
             return f"node {pod.spec.node_name} was not found"
@@ -123,58 +133,71 @@ class _Verifier:
         return ""
 
     def _replay_on_node(self, pod: Pod) -> None:
+        """Check a scheduled pod against its node, and record the result for the report."""
         node = self.cluster.nodes[pod.spec.node_name]
         view = next(other for other in node.pods if other.key == pod.key)
         reference = PodReference.of(pod)
         try:
-            verdicts = self._drift(view, node)
+            verdicts = self._find_drift(view, node)
         except CycleError as error:
             self._not_checked.append(SkippedPod(reference, str(error)))
             return
         outcome = max((verdict.outcome for verdict in verdicts), default=FilterResult.FITS)
         causes = causes_of(verdicts)
         if outcome is FilterResult.NOT_CHECKED:
-            first = next(cause for verdict in verdicts for cause in verdict.causes)
-            lack = first.describe_lack() if isinstance(first, SnapshotLacks) else ""
-            self._not_checked.append(SkippedPod(reference, causes[0].message, lack))
+            first_cause = next(cause for verdict in verdicts for cause in verdict.causes)
+            missing_input = (
+                first_cause.describe_lack() if isinstance(first_cause, SnapshotLacks) else ""
+            )
+            self._not_checked.append(SkippedPod(reference, causes[0].message, missing_input))
             return
-        self._placed += 1
+        self._placed_count += 1
         if outcome is not FilterResult.FITS:
             self._drifted.append(Drift(reference, node.name, causes))
 
-    def _drift(self, pod: PodView, node: NodeView) -> tuple[PluginResult, ...]:
+    def _find_drift(self, pod: PodView, node: NodeView) -> tuple[PluginResult, ...]:
         """Check a scheduled pod against its node, and return a verdict for each failed rule.
 
         Raises CycleError if the real scheduler would fail with an error.
         """
-        # Pods can share a claim, so removing one does not always lower the node's volume count.
-        if any(v.persistent_volume_claim or v.ephemeral for v in pod.pod.spec.volumes):
-            emptied = node.without((pod,))
-            return self._scheduler.rules(pod, self.cluster.with_node(emptied)).drift_on(emptied)
-        # Much cheaper: prepares no rules for the changed cluster.
-        return self._shared_rules(pod).drift_on(node, removed=(pod,))
+        # The pod must be taken off its node first, or it would compete with itself. Pods can share
+        # a claim, so removing one does not always lower the node's count of volumes. For a pod with
+        # claims, the scheduler's rules are therefore prepared anew, for the cluster without it.
+        volumes = pod.pod.spec.volumes
+        if any(volume.persistent_volume_claim or volume.ephemeral for volume in volumes):
+            node_without_pod = node.without((pod,))
+            return self._scheduler.rules(pod, self.cluster.with_node(node_without_pod)).drift_on(
+                node_without_pod
+            )
+        # For other pods, it is much cheaper to adjust the rules of the unchanged cluster.
+        return self._get_cached_rules(pod).drift_on(node, removed=(pod,))
 
-    def _shared_rules(self, pod: PodView) -> Rules:
+    def _get_cached_rules(self, pod: PodView) -> Rules:
         """Return the pod's scheduling rules.
 
         The rules from the previous call are reused if the scheduler treats both pods alike.
         """
         view = self.cluster.view(pod.pod.with_spec(node_name=""))
-        shape = self._scheduler.equivalence_key(view)
-        if self._shared is None or self._shared[0] != shape:
-            self._shared = shape, self._scheduler.rules(view, self.cluster)
-        return self._shared[1]
+        equivalence_key = self._scheduler.equivalence_key(view)
+        if self._last_rules is None or self._last_equivalence_key != equivalence_key:
+            self._last_rules = self._scheduler.rules(view, self.cluster)
+            self._last_equivalence_key = equivalence_key
+        return self._last_rules
 
     def report(self) -> VerifyReport:
         return VerifyReport(
             scheduler=self._scheduler.name,
             version_assumed=self._setup.version_assumed,
-            pending={s: self._pending[s] for s in AgreementStatus if self._pending[s]},
-            disagreements=tuple(sorted(self._disagreements, key=lambda d: d.pod.key)),
-            not_compared=tuple(sorted(self._not_compared, key=lambda u: u.pod.key)),
-            placed=self._placed,
-            drifted=tuple(sorted(self._drifted, key=lambda d: d.pod.key)),
-            not_checked=tuple(sorted(self._not_checked, key=lambda u: u.pod.key)),
+            pending={
+                status: self._pending_counts[status]
+                for status in AgreementStatus
+                if self._pending_counts[status]
+            },
+            disagreements=tuple(sorted(self._disagreements, key=lambda entry: entry.pod.key)),
+            not_compared=tuple(sorted(self._not_compared, key=lambda skipped: skipped.pod.key)),
+            placed=self._placed_count,
+            drifted=tuple(sorted(self._drifted, key=lambda entry: entry.pod.key)),
+            not_checked=tuple(sorted(self._not_checked, key=lambda skipped: skipped.pod.key)),
             not_modelled=tuple(sorted(self._not_modelled)),
         )
 

@@ -1,6 +1,9 @@
-"""The `watch` command's answer: the Pending pods, grouped by workload.
+"""Computes one report of `kschedx watch`: the Pending pods, grouped by workload and cause.
 
-It shows their age and what would help them.
+Each entry says how long its pods have waited, and for how many of them preemption or a new node
+would help. `Evidence` holds the results of kschedx's *replay* of the scheduler for one pod. A
+*blocker* is one cause with the nodes on which it rejects the pod, and the *diagnosis* is the
+overall explanation of the pod.
 """
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -36,14 +39,14 @@ from kschedx.replay.engine.causes.placement import NodeCordoned, UntoleratedTain
 from kschedx.replay.engine.plugin import CycleError
 from kschedx.replay.engine.scheduler import Ability
 
-_UNKNOWN: Final = (
+_UNKNOWN_SITUATIONS: Final = (
     Situation.NOT_CHECKED,
     Situation.NO_NODES,
     Situation.SCHEDULER_ERROR,
     Situation.SCHEDULER_NOT_SERVED,
 )
 """The situations in which it is unknown what would help a pod."""
-_STAGES: Final[Mapping[str, tuple[FunnelStage, ...]]] = {
+_STAGES_BY_FOLDER: Final[Mapping[str, tuple[FunnelStage, ...]]] = {
     "capacity": (FunnelStage.HARDWARE, FunnelStage.CAPACITY),
     "devices": (FunnelStage.HARDWARE, FunnelStage.CAPACITY),
     "neighbours": (FunnelStage.STATE, FunnelStage.NEIGHBOURS, FunnelStage.CAPACITY),
@@ -55,9 +58,9 @@ _STAGES: Final[Mapping[str, tuple[FunnelStage, ...]]] = {
         FunnelStage.STATE,
     ),
 }
-"""The kinds of causes that the diagnoses of each folder are about."""
-_AddNode = Callable[[AddNode, ClusterView], ClusterView]
-"""Returns the cluster with a new node. It is cached, because most pods try the same ones."""
+"""For each folder of `diagnosis/explain/diagnoses`, the classes of causes that it explains."""
+_AddNodeFunction = Callable[[AddNode, ClusterView], ClusterView]
+"""A function that adds a node to a cluster. It is cached, because most pods try the same nodes."""
 
 
 def watch(
@@ -76,14 +79,17 @@ def watch(
     with suppress(ValueError):
         now = datetime.fromisoformat(snapshot.taken_at or "")
     namespace, pods = pods_in(snapshot, namespace)
-    summarize = partial(_summarize, add_node=cache(AddNode.apply_to_cluster))
+    summarize = partial(_summarize_pod, add_node=cache(AddNode.apply_to_cluster))
     workloads: dict[tuple[str, str, str], PendingWorkload] = {}
-    for pod, alike in map_pending(replays, pods, summarize, spread):
-        top = top_controller_of(pod, snapshot)
-        workload = f"{top.kind}/{top.name}" if top is not None else ""
-        key = pod.namespace, workload, alike.cause
-        one = replace(alike, workload=workload, seconds=_age(pod, now))
-        workloads[key] = _merge(workloads[key], one) if key in workloads else one
+    # Pods that the scheduler treats alike share one summary, so add what differs between them.
+    for pod, summary in map_pending(replays, pods, summarize, spread):
+        controller = top_controller_of(pod, snapshot)
+        workload = f"{controller.kind}/{controller.name}" if controller is not None else ""
+        key = pod.namespace, workload, summary.cause
+        pod_entry = replace(summary, workload=workload, seconds=_age_in_seconds(pod, now))
+        workloads[key] = (
+            _merge_entries(workloads[key], pod_entry) if key in workloads else pod_entry
+        )
     faulty = (
         FaultyWorkload(
             entry.namespace,
@@ -97,54 +103,61 @@ def watch(
     return WatchReport(tuple(workloads[key] for key in sorted(workloads)), tuple(faulty))
 
 
-def _summarize(replay: Replay, pod: Pod, add_node: _AddNode) -> PendingWorkload:
+def _summarize_pod(replay: Replay, pod: Pod, add_node: _AddNodeFunction) -> PendingWorkload:
     """Return the cause of one pod and what would help it, without its workload and age."""
     evidence = replay.evidence(pod, with_drift=False)
-    found = investigate(evidence)
+    investigation = investigate(evidence)
     obstacles = obstacles_of(evidence) or Obstacles()
     return PendingWorkload(
         namespace=pod.namespace,
         workload="",
-        cause=_cause(evidence, found.diagnosis, obstacles),
+        cause=_main_cause_code(evidence, investigation.diagnosis, obstacles),
         pods=1,
         preemption_helps=_preemption_helps(evidence.situation, obstacles.preemption),
         new_node_helps=_new_node_helps(evidence, obstacles.blockers, replay, add_node),
         seconds=0,
-        reason=found.shared_reason or found.diagnosis.state(evidence),
+        reason=investigation.shared_reason or investigation.diagnosis.state(evidence),
     )
 
 
-def _merge(some: PendingWorkload, one: PendingWorkload) -> PendingWorkload:
-    is_worse = some.preemption_helps == some.pods and not one.preemption_helps
+def _merge_entries(entry: PendingWorkload, pod_entry: PendingWorkload) -> PendingWorkload:
+    """Return a workload's entry with the entry for one more of its pods added."""
+    # Prefer to show the reason of a pod that preemption does not help.
+    is_worse = entry.preemption_helps == entry.pods and not pod_entry.preemption_helps
     return replace(
-        some,
-        reason=one.reason if is_worse else some.reason,
-        pods=some.pods + one.pods,
-        preemption_helps=_sum(some.preemption_helps, one.preemption_helps),
-        new_node_helps=_sum(some.new_node_helps, one.new_node_helps),
-        seconds=max(some.seconds, one.seconds),
+        entry,
+        reason=pod_entry.reason if is_worse else entry.reason,
+        pods=entry.pods + pod_entry.pods,
+        preemption_helps=_add_if_known(entry.preemption_helps, pod_entry.preemption_helps),
+        new_node_helps=_add_if_known(entry.new_node_helps, pod_entry.new_node_helps),
+        seconds=max(entry.seconds, pod_entry.seconds),
     )
 
 
-def _sum(some: int | None, one: int | None) -> int | None:
-    return None if some is None or one is None else some + one
+def _add_if_known(first: int | None, second: int | None) -> int | None:
+    return None if first is None or second is None else first + second
 
 
-def _cause(evidence: Evidence, diagnosis: Diagnosis, obstacles: Obstacles) -> str:
+def _main_cause_code(evidence: Evidence, diagnosis: Diagnosis, obstacles: Obstacles) -> str:
     """Return the code of the main reason why a pod is Pending."""
-    if obstacles.rejection is not None:
+    if obstacles.rejection is not None:  # The pod is rejected before any node is checked.
         return obstacles.rejection.causes[0].code
     if obstacles.blockers and evidence.situation in FITS_NO_NODE:
-        stages = _STAGES.get(type(diagnosis).__module__.split(".")[-2], ())
-        left = [group for group in evidence.funnel.left if group.stage in stages]
-        codes = [group.cause.code for group in sorted(left, key=lambda group: -len(group.nodes))]
-        first = obstacles.blockers[0].cause.code  # it may be on nodes that the pod does not want
-        return first if first in codes or not codes else codes[0]
+        # The first blocker may be about nodes that the pod is not meant for. Use it only if it is
+        # among the causes that the diagnosis is about, and else take the most common of those.
+        diagnosis_folder = type(diagnosis).__module__.split(".")[-2]
+        stages = _STAGES_BY_FOLDER.get(diagnosis_folder, ())
+        node_groups = [group for group in evidence.funnel.left if group.stage in stages]
+        node_groups.sort(key=lambda group: -len(group.nodes))
+        codes = [group.cause.code for group in node_groups]
+        first_code = obstacles.blockers[0].cause.code
+        return first_code if first_code in codes or not codes else codes[0]
+    # These two situations do not say why the pod is still Pending.
     is_vague = evidence.situation in (Situation.ALREADY_PLACED, Situation.FITS_NOW)
     return diagnosis.code if is_vague else evidence.situation
 
 
-def _age(pod: Pod, now: datetime) -> int:
+def _age_in_seconds(pod: Pod, now: datetime) -> int:
     """Return the seconds since the pod was created; 0 if that is unknown."""
     try:
         created = datetime.fromisoformat(pod.metadata.creation_timestamp or "")
@@ -155,7 +168,7 @@ def _age(pod: Pod, now: datetime) -> int:
 
 def _preemption_helps(situation: Situation, preemption: PreemptionSummary | None) -> int | None:
     """Return 1 if preemption would get the pod a node, 0 if not, and None if that is unknown."""
-    if situation in _UNKNOWN:
+    if situation in _UNKNOWN_SITUATIONS:
         return None
     if preemption is not None and preemption.verdict is PreemptionVerdict.NOT_CHECKED:
         return None
@@ -163,7 +176,7 @@ def _preemption_helps(situation: Situation, preemption: PreemptionSummary | None
 
 
 def _new_node_helps(
-    evidence: Evidence, blockers: Sequence[Blocker], replay: Replay, add_node: _AddNode
+    evidence: Evidence, blockers: Sequence[Blocker], replay: Replay, add_node: _AddNodeFunction
 ) -> int | None:
     """Return 1 if a new node would help the pod, 0 if not, and None if that is unknown.
 
@@ -172,7 +185,7 @@ def _new_node_helps(
     """
     if evidence.scale_up is not None and evidence.scale_up.adds:
         return 1
-    if evidence.situation in _UNKNOWN:
+    if evidence.situation in _UNKNOWN_SITUATIONS:
         return None
     if evidence.situation not in FITS_NO_NODE:
         return 0
@@ -180,13 +193,15 @@ def _new_node_helps(
         return None
     helps: int | None = 0
     rules = None
-    for edit in _new_nodes(blockers, replay.cluster):
-        cluster = add_node(edit, replay.cluster)
+    for new_node in _propose_new_nodes(blockers, replay.cluster):
+        cluster = add_node(new_node, replay.cluster)
         try:
-            if rules is not None and rules.rejected_by_node_alone(cluster.nodes[edit.name]):
-                continue  # such as a node that is too small; this saves preparing the rules again
+            if rules is not None and rules.rejected_by_node_alone(cluster.nodes[new_node.name]):
+                # Preparing rules is expensive. Those of the previous node are enough to see that
+                # this node is too small, for example.
+                continue
             rules = replay.scheduler.rules(evidence.attempt.pod, cluster)
-            verdicts = rules.verdicts_on(cluster.nodes[edit.name])
+            verdicts = rules.verdicts_on(cluster.nodes[new_node.name])
         except CycleError:
             return None
         if not verdicts:
@@ -196,16 +211,23 @@ def _new_node_helps(
     return helps
 
 
-def _new_nodes(blockers: Sequence[Blocker], cluster: ClusterView) -> Iterator[AddNode]:
+def _propose_new_nodes(blockers: Sequence[Blocker], cluster: ClusterView) -> Iterator[AddNode]:
     """Yield hypothetical new nodes on which to try the pod.
 
     Each is a copy of an existing node, with one copy per combination of size and zone, the
     largest first. A node is skipped if its copy would reject the pod too, such as for a missing
     label.
     """
-    unsuitable = {name for b in blockers if _affects_new_node(b) for name in b.nodes}
-    for nodes in sorted(cluster.index.by_size, key=lambda same: -same[0].allocatable.get(CPU, 0)):
-        by_zone = {n.labels.get(ZONE): n for n in reversed(nodes) if n.name not in unsuitable}
+    unsuitable: set[str] = set()
+    for blocker in blockers:
+        if _affects_new_node(blocker):
+            unsuitable.update(blocker.nodes)
+    size_groups = sorted(cluster.index.by_size, key=lambda group: -group[0].allocatable.get(CPU, 0))
+    for nodes in size_groups:
+        # The order is reversed so that the first node of each zone is the one that stays.
+        by_zone = {
+            node.labels.get(ZONE): node for node in reversed(nodes) if node.name not in unsuitable
+        }
         yield from map(AddNode.of, by_zone.values())
 
 

@@ -1,7 +1,9 @@
-"""`--with` and `--without` as a change: the cluster once its controllers have reacted.
+"""Simulates how the cluster's controllers react to the options `--with` and `--without`.
 
-The pods that were Pending stay so, as the question is mostly about them. A pod that `--without`
-names is not replaced, so that one can ask what it blocks.
+These options add, change or remove objects, to ask "what if?". If a node is removed, for example,
+its pods are recreated elsewhere, and the command then answers about the resulting cluster. Pods
+that were already Pending are kept Pending, because the question is mostly about them. A pod that
+`--without` names is not replaced, so that the user can ask what it blocks.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -37,6 +39,7 @@ from kschedx.replay.simulate.sampling import sample_effects
 from kschedx.replay.simulate.world import World
 
 _GATE: Final = PodSchedulingGate("kschedx.io/what-if")
+"""The scheduling gate that keeps the pods that were Pending off the nodes in the simulation."""
 _NOT_SIMULATED: Final = "how controllers react to your changes was not simulated"
 
 Versions = tuple[Object | None, Object | None]
@@ -44,55 +47,78 @@ Versions = tuple[Object | None, Object | None]
 
 
 def changed_objects(base: Snapshot, changed: Snapshot) -> list[Versions]:
-    """Return the nodes and workloads that differ, and the pods that go with removed nodes."""
-    found: list[Versions] = []
+    """Return the nodes and workloads that differ, and the pods that vanish with removed nodes."""
+    versions: list[Versions] = []
     kinds: tuple[type[Object], ...] = (Node, *WORKLOADS)
     for kind in kinds:
-        keys = sorted(base.changed_keys(kind, changed))
-        pairs = ((base.get(kind, key), changed.get(kind, key)) for key in keys)
-        # Kueue decides when a queued job gets pods, and `why` replays that.
-        found += (
-            pair for pair in pairs if not (pair[1] and QUEUE_LABEL in pair[1].metadata.labels)
-        )
-    gone = {old.name for old, new in found if isinstance(old, Node) and new is None}
-    pods = (base.get(Pod, key) for key in sorted(base.changed_keys(Pod, changed)))
-    lost = (pod for pod in pods if pod and pod.spec.node_name in gone)
-    return [*found, *((pod, None) for pod in lost if changed.get(Pod, pod.key) is None)]
+        for key in sorted(base.changed_keys(kind, changed)):
+            old = base.get(kind, key)
+            new = changed.get(kind, key)
+            # Kueue decides when a queued job gets its pods, and `kschedx why` explains that itself.
+            is_queued = new and QUEUE_LABEL in new.metadata.labels
+            if not is_queued:
+                versions.append((old, new))
+
+    removed_nodes = {old.name for old, new in versions if isinstance(old, Node) and new is None}
+    for key in sorted(base.changed_keys(Pod, changed)):
+        pod = base.get(Pod, key)
+        if pod and pod.spec.node_name in removed_nodes and changed.get(Pod, pod.key) is None:
+            versions.append((pod, None))
+    return versions
 
 
 def after_reactions(
     snapshot: Snapshot, versions: Sequence[Versions], setup: Setup
 ) -> tuple[Snapshot, Setup]:
-    """Simulate the changes that `snapshot` already has. The setup then has their effects."""
-    if snapshot.unknown or Ability.SIMULATE not in setup.scheduler.abilities:
-        return _with_doubt(snapshot), setup
-    pairs = [
-        (old and apply_defaults(old, setup.server), new and snapshot.get(type(new), key_of(new)))
-        for old, new in versions
-    ]
-    waiting = [p for p in snapshot.all(Pod).values() if p.pending and not p.spec.node_name]
-    start = _before(snapshot, pairs).with_objects(map(_gated, waiting))
-    simulate = partial(run, control_plane_of(setup, start), start, _change(pairs))
+    """Return the cluster after its controllers have reacted to the changes in `versions`.
+
+    `snapshot` already contains the changed objects. The returned `Setup` also records how the
+    changes affect each workload. If they cannot be simulated, the snapshot only gets a warning.
+    """
+    has_unknown_fields = bool(snapshot.unknown)
+    if has_unknown_fields or Ability.SIMULATE not in setup.scheduler.abilities:
+        return _warn_not_simulated(snapshot), setup
+
+    # Bring both versions into the form in which the API server would store them.
+    pairs: list[Versions] = []
+    for old, new in versions:
+        stored_old = apply_defaults(old, setup.server) if old else None
+        stored_new = snapshot.get(type(new), key_of(new)) if new else None
+        pairs.append((stored_old, stored_new))
+
+    # Undo the changes, and let the simulation make them again.
+    waiting = [pod for pod in snapshot.all(Pod).values() if pod.pending and not pod.spec.node_name]
+    start = _undo_changes(snapshot, pairs).with_objects(map(_add_gate, waiting))
+    simulate = partial(run, control_plane_of(setup, start), start, _build_change(pairs))
     result = simulate()
-    if not any(event.code != "unschedulable" for event in result.world.events):
+    has_reactions = any(event.code != "unschedulable" for event in result.world.events)
+    if not has_reactions:
         return snapshot, setup
-    end = result.snapshot
-    kept = (
-        p for p in waiting if (now := end.get(Pod, p.key)) and now.metadata.uid == p.metadata.uid
-    )
-    end = end.with_objects(kept)
-    is_known = result.world.settled and not any(map(_is_unknown, pairs))
-    end = end if is_known else _with_doubt(end)
-    end = replace(end, warnings=(*end.warnings, *_notes_on_counted_pods(result.world)))
+
+    end = _remove_gates(result.snapshot, waiting)
+    is_reliable = result.world.settled and not any(map(_has_unsimulated_controller, pairs))
+    if not is_reliable:
+        end = _warn_not_simulated(end)
+    end = replace(end, warnings=(*end.warnings, *_notes_on_unsimulated_pods(result.world)))
     deleted = (event.pod.pod for event in result.world.events if event.code == "gone")
     replaced = {pod.key: top_workload(pod, start) for pod in deleted if pod.metadata.controller}
-    effects = sample_effects(
-        [result.effects], lambda order: simulate(order).effects, result
-    ).effects
-    return end, replace(setup, known_cluster=None, effects=effects, replaced=replaced)
+    # The effects depend on timing, so try further orders of events.
+    sampled = sample_effects([result.effects], lambda order: simulate(order).effects, result)
+    return end, replace(setup, known_cluster=None, effects=sampled.effects, replaced=replaced)
 
 
-def _notes_on_counted_pods(world: World) -> Iterator[str]:
+def _remove_gates(snapshot: Snapshot, original_pods: Iterable[Pod]) -> Snapshot:
+    """Put the original pods back in place of their gated copies, where those still exist."""
+    surviving = []
+    for pod in original_pods:
+        gated_copy = snapshot.get(Pod, pod.key)
+        # With another uid, it is a new pod of the same name, as a StatefulSet creates them.
+        if gated_copy and gated_copy.metadata.uid == pod.metadata.uid:
+            surviving.append(pod)
+    return snapshot.with_objects(surviving)
+
+
+def _notes_on_unsimulated_pods(world: World) -> Iterator[str]:
     """Yield a note for each workload that has more pods than the simulation has created."""
     for owner, count in world.unsimulated_pods.items():
         if count > 0:
@@ -100,7 +126,8 @@ def _notes_on_counted_pods(world: World) -> Iterator[str]:
             yield f"{workload} gets more pods than were simulated, so more may be Pending"
 
 
-def _before(snapshot: Snapshot, pairs: Iterable[Versions]) -> Snapshot:
+def _undo_changes(snapshot: Snapshot, pairs: Iterable[Versions]) -> Snapshot:
+    """Return the snapshot with the old version of each object, and without the added objects."""
     for old, new in pairs:
         if old is not None:
             snapshot = snapshot.with_objects([old])
@@ -109,11 +136,12 @@ def _before(snapshot: Snapshot, pairs: Iterable[Versions]) -> Snapshot:
     return snapshot
 
 
-def _gated(pod: Pod) -> Pod:
+def _add_gate(pod: Pod) -> Pod:
     return pod.with_spec(scheduling_gates=(*pod.spec.scheduling_gates, _GATE))
 
 
-def _change(pairs: Sequence[Versions]) -> Change:
+def _build_change(pairs: Sequence[Versions]) -> Change:
+    """Return the steps with which a simulation gets from the old versions to the new ones."""
     written = [new for _, new in pairs if isinstance(new, Workload)]
     added = [Owner.of(new) for old, new in pairs if isinstance(new, Workload) and old is None]
     deleted = [Owner.of(old) for old, new in pairs if isinstance(old, Workload) and new is None]
@@ -135,9 +163,11 @@ def _node_steps(pairs: Iterable[Versions]) -> Iterator[Step]:
             yield RemoveNode(old.name)
 
 
-def _is_unknown(pair: Versions) -> bool:
-    return isinstance(pair[1], Workload) and bool(why_not_simulated(pair[1]))
+def _has_unsimulated_controller(pair: Versions) -> bool:
+    """Return whether the new version is a workload whose controller kschedx cannot simulate."""
+    _, new = pair
+    return isinstance(new, Workload) and bool(why_not_simulated(new))
 
 
-def _with_doubt(snapshot: Snapshot) -> Snapshot:
+def _warn_not_simulated(snapshot: Snapshot) -> Snapshot:
     return replace(snapshot, warnings=(*snapshot.warnings, _NOT_SIMULATED))

@@ -1,4 +1,6 @@
-"""What uses no type of Kubernetes: records, errors, wording, lazy imports and the work limit.
+"""General helpers that know nothing about Kubernetes objects.
 
-This package imports no other package of kschedx.
+Open `record.py` first: its `Record` is the base of most data classes in kschedx. `errors.py` has
+the exceptions that users see, `words.py` builds English phrases, and `work.py` limits how long the
+searches for fixes run. This package imports no other package of kschedx.
 """

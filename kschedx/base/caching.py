@@ -1,4 +1,9 @@
-"""A cache for what is derived from a large value, such as an index of a snapshot's objects."""
+"""Small caches for functions whose argument is large, such as a mapping of all pods.
+
+`functools.lru_cache` would have to hash the argument, which is slow or impossible for such values.
+These caches compare arguments by identity or by equality instead. An argument must not be changed
+once it has been passed.
+"""
 
 from __future__ import annotations
 
@@ -11,46 +16,59 @@ V = TypeVar("V")
 
 
 def cached_for_last(build: Callable[[K], V]) -> Callable[[K], V]:
-    """Remember the result for the most recent argument, which is compared by identity."""
-    last: list[tuple[K, V]] = []
+    """Wrap `build` so that it remembers the result for its most recent argument.
+
+    Arguments are compared by identity.
+    """
+    entries: list[tuple[K, V]] = []  # At most one (argument, result) pair.
 
     @wraps(build)
     def cached(argument: K) -> V:
-        known = next((entry for entry in last if entry[0] is argument), None)
-        if known is None:
-            last[:] = [known := (argument, build(argument))]
-        return known[1]
+        for last_argument, last_result in entries:
+            if last_argument is argument:
+                return last_result
+        result = build(argument)
+        entries[:] = [(argument, result)]
+        return result
 
     return cached
 
 
 def cached_by_identity(build: Callable[[K], V], size: int) -> Callable[[K], V]:
-    """Remember the results for up to `size` arguments, which are compared by identity."""
-    known: dict[int, tuple[K, V]] = {}  # holding an argument keeps its id from being reused
+    """Wrap `build` so that it remembers the results for up to `size` arguments.
+
+    Arguments are compared by identity. When the cache is full, it is emptied completely.
+    """
+    # Each entry is (argument, result). Holding on to the argument keeps its id from being reused.
+    entries: dict[int, tuple[K, V]] = {}
 
     def cached(argument: K) -> V:
-        entry = known.get(id(argument))
+        entry = entries.get(id(argument))
         if entry is None:
-            if len(known) >= size:
-                known.clear()
-            entry = known[id(argument)] = argument, build(argument)
+            if len(entries) >= size:
+                entries.clear()
+            entry = (argument, build(argument))
+            entries[id(argument)] = entry
         return entry[1]
 
     return cached
 
 
 def cached_for_recent(build: Callable[[K], V], size: int) -> Callable[[K], V]:
-    """Remember the results for the last `size` arguments, which need not be hashable.
+    """Wrap `build` so that it remembers the results for its last `size` arguments.
 
-    Arguments are compared with ==. That is fast for tuples and lists that share their items.
+    Arguments are compared with ==, and need not be hashable. That is fast for tuples and lists that
+    share their items.
     """
-    recent: list[tuple[K, V]] = []
+    recent: list[tuple[K, V]] = []  # (argument, result) pairs, the most recently used first.
 
     def cached(argument: K) -> V:
-        known = next((entry for entry in recent if entry[0] == argument), None)
-        known = known or (argument, build(argument))
-        recent[:] = [known, *(entry for entry in recent if entry is not known)][:size]
-        return known[1]
+        match = next((entry for entry in recent if entry[0] == argument), None)
+        if match is None:
+            match = (argument, build(argument))
+        others = [entry for entry in recent if entry is not match]
+        recent[:] = [match, *others][:size]
+        return match[1]
 
     return cached
 

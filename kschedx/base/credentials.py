@@ -1,4 +1,10 @@
-"""Removal of credentials from the messages of kubelets, container runtimes and storage drivers."""
+"""Hides credentials in the messages of kubelets, container runtimes and storage drivers.
+
+kschedx quotes such messages from events and statuses, and users paste its answers into tickets and
+CI logs. A failed mount may print "password=hunter2", for example, which becomes
+"password=[hidden]". `without_credentials` first applies patterns for known forms, and then hides
+long words that look random.
+"""
 
 import re
 from functools import lru_cache
@@ -6,13 +12,16 @@ from typing import Final
 
 _HIDDEN: Final = "[hidden]"
 _MAX_CHARACTERS: Final = 8192
+"""Longer messages are cut at a space before this length, which bounds the time for matching."""
 _SECRET_WORD: Final = (
     r"(?:pass(?:word|wd|phrase)?|pwd|secret|token|key|sig(?:nature)?"
     r"|credentials?|auth|sas|_session)"
 )
+"""Matches a word that announces a secret value, such as "token" in "token=abc"."""
 _SECRET_NAME: Final = r"(?:pass(?:word|wd|phrase)|secret|token|(?:api|_)key)"
-"""The end of the name of a variable whose value follows after the word "value"."""
+"""Matches the end of a secret's name in a phrase such as `DB_PASSWORD has value "abc"`."""
 _VALUE: Final = r"""(?:\\?"[^"]*"|'[^']*'|\S+)"""
+"""Matches a quoted string or a single word."""
 _NESTED_ERROR: Final = r"(?:unexpected|failed|error|context|Get|Post|secrets?|serviceaccounts?) "
 """Matches the start of the error that follows a phrase such as "failed to fetch token: "."""
 _TOKEN_PREFIXES: Final = (
@@ -21,12 +30,12 @@ _TOKEN_PREFIXES: Final = (
     r"pscale_|sntry[su]_|xkeysib-|sm_[aps]at_|FLW(?:SEC|PUB)K|fio-u-|duffel_|pypi-AgE|fo1_|"
     r"fm(?:1[ar]|2)_|sk-(?:proj|svcacct|admin)-"
 )
-"""The starts of tokens that vendors document for secret scanners."""
+"""The prefixes of tokens that vendors document for secret scanners."""
 _SHORT_PREFIXES: Final = (
     r"SG\.|A3-(?=\w{6}-\w{5,11}-)|(?:dapi|pul-|p8e-|s-s4t2(?:ud|af)-|v1\.0-)(?=[a-z\d]{24})|"
     r"s\.(?=[A-Za-z\d]{24}\b)"
 )
-"""More such starts. After a dot or a hyphen, they are more likely a part of a name."""
+"""Token prefixes that do not count after a dot or a hyphen, as they may be part of a name."""
 _TOKEN_SHAPES: Final = {
     "Airtable": r"pat\w{14}\.[a-f\d]{64}[\w~=.-]*",
     "Alibaba Cloud": r"LTAI[A-Za-z\d]{20}\b",
@@ -42,56 +51,72 @@ _TOKEN_SHAPES: Final = {
     "Square": r"EAAA[\w-]{22,}",
     "Terraform Cloud": r"\w{14}\.atlasv1\.[\w~=.-]{30,}",
 }
-"""The tokens whose start alone could be that of a name."""
+"""Patterns for whole tokens, by vendor. Their prefixes alone could also begin an ordinary name."""
 _PATTERNS: Final = (
+    # A private key in PEM format.
     r"(?i)()-----BEGIN[\w -]{0,100}PRIVATE KEY(?s:.*?)(?:-----END[A-Z ]{0,50}-----|$)",
+    # The path of a chat webhook's URL.
     r"(hooks\.slack\.com/|\.webhook\.office\.com/|discord\.com/api/webhooks/)[^\s\"']+",
+    # The password in curl's `-u user:password`, with and without quotes around both.
     r"""((?<!\S)(?:--user|-u)[ =]{0,5}\\?(["'])[^:"']{0,64}:)(?:(?!\2).)+""",
     r"""((?<!\S)(?:--user[ ='"]|-u)[ =]{0,5}["']?[^\s:]{0,64}:)(?:"[^"]*"|'[^']*'|\S+)""",
+    # HTTP headers, such as `Authorization: Bearer TOKEN`.
     r"""(?i)((?:-H|--header)[ =]{0,5}["']key: {0,5})[^\s"']+""",
     r"(?i)(\b(?:Bearer|Basic|Authorization:\s{0,5}(?:Api-)?Token)[ \t])(?!auth\b|token\b)\S+",
     r"(?i)(\bAuthorization:\s{0,5})(?!(?-i:[A-Za-z][a-z]*\b(?!\.?[\w=~@+/-])))[\w=~@.+/-]{8,}",
+    # The options of a failed mount, which the kubelet prints.
     r"(?i)(Mounting arguments: ).*",
+    # The user and password in a URL, and a URL's query string.
     r"(://)[^\s/]*(?=@)",
     r"""(\w\?)[^\s"']*=[^\s"']*""",
+    # A value after a telling name: `token=x`, `"token": x`, `--token x` and `api-key: x`.
     rf"""(?i)({_SECRET_WORD}\w{{0,8}}(?:["']? ?=>| ?=) ?){_VALUE}""",
     rf"""(?i)({_SECRET_WORD}\\?["']: ?|{_SECRET_WORD}:(?! )|pass(?:word|wd|phrase): ){_VALUE}""",
     rf"(?i)(--[\w-]{{0,30}}{_SECRET_WORD} ){_VALUE}",
     rf"(?i)((?:(?:api[-_]?|\bx-(?:[a-z]+-)?)key|secret|token):\s{{1,5}})(?!{_NESTED_ERROR}){_VALUE}",
+    # A value in a sentence: `password is "x"`, `token was "x"` and `TOKEN has value x`.
     r"""(\b[Pp]ass(?:word|phrase) (?:is |was )?)(?:"[^"]*"|'[^']*'|(?=\S{0,40}[A-Z\d])\S{5,})""",
     r"""(?i)(\b(?:token|api[-_ ]?key) (?:is |was )?)(?:"[^"]*"|'[^']*')""",
     rf"""(?i)({_SECRET_NAME}\W{{1,8}}(?:has |with |invalid )?value\\?["']?(?:[:=] ?| )){_VALUE}""",
+    # The password options of clients: `mysql -pX`, `redis-cli -a X` and `docker login -p X`.
     r"(\b(?:mysql|mariadb)\w{0,8} .{0,200}?(?<= )-p)\S+",
     rf"(\b(?:redis-cli .{{0,200}}?-a|(?:sshpass|mongo\w*|\w+ login) .{{0,200}}?-p) ){_VALUE}",
+    # The password in a MySQL data source name: `user:password@tcp(host)`.
     r"(\b\w+:)[^\s@]+(?=@(?:tcp|unix)\()",
+    # Tokens with a known prefix, with a short prefix and an underscore (ghp_), or of a known shape.
     rf"()(?:(?<![^\W_])(?:{_TOKEN_PREFIXES})|(?<![\w.-])(?:{_SHORT_PREFIXES}))[\w+/=.-]{{5,}}",
     r"()(?<![\w-])[a-z]{2,8}_(?:[a-z\d]{1,6}_)?[A-Za-z\d]{30}[\w=-]*",
     rf"()\b(?:{'|'.join(_TOKEN_SHAPES.values())})",
 )
 """Patterns of credentials. The first group is kept, and the rest of the match is hidden."""
 _LONG_WORD: Final = r"[\w+~][\w+~/=.-]{19,}"
+"""Matches a word of at least 20 characters, which is then tested for looking random."""
 _KEY_MATERIAL: Final = (
     r"(?<![\w+])(?!Standard_)(?=[\w+]{0,80}[A-Z])(?=[\w+]{0,80}\d)[\w+]{24,}[\w+/=]*"
 )
-"""A long run of letters and digits, other than the name of one of Azure's machine sizes."""
+"""Matches a long run with capitals and digits, except an Azure machine size (Standard_...)."""
 GOOGLE_QUOTA: Final = r"[A-Z][A-Z\d]{1,13}(?:_(?:[A-Z]{1,14}|[A-Z]{0,3}\d{1,4}[A-Z]{0,3})){0,7}"
+"""Matches the name of a Google Cloud quota, such as NVIDIA_A100_GPUS."""
 AZURE_QUOTA: Final = r"(?:[Ss]tandard ?\w{1,16} ?Family|Total Regional|LowPriorityCores)"
-"""The shapes of the names of clouds' quotas, some of which look like key material."""
+"""Matches the name of an Azure quota, such as standardNCASv3Family."""
 _QUOTA: Final = rf"(?<=Quota '){GOOGLE_QUOTA}(?=' exceeded)|(?<=approved ){AZURE_QUOTA}(?= Cores)"
+"""Matches a quota's name in a cloud's error message. It may look like a key, but is not hidden."""
 
 
 def _hide_if_random(match: re.Match[str]) -> str:
-    """Hide a word whose letters change case often and form few syllables, unlike CamelCase."""
+    """Return the replacement for a long word: hidden if it looks random, and else unchanged."""
     word = match[0]
     if re.compile(_QUOTA, re.ASCII).match(match.string, match.start()):
         return word
-    readable = sum(map(len, re.findall(r"[A-Z]?[a-z]{3,}", word)))
-    if len(re.findall(r"[a-z][A-Z]", word)) > 1 and readable < 0.4 * len(word):
+    # A CamelCase name changes case too, but consists mostly of runs of lowercase letters.
+    readable_length = sum(map(len, re.findall(r"[A-Z]?[a-z]{3,}", word)))
+    case_changes = len(re.findall(r"[a-z][A-Z]", word))
+    if case_changes > 1 and readable_length < 0.4 * len(word):
         return _HIDDEN
     return re.sub(_KEY_MATERIAL, _HIDDEN, word)
 
 
-@lru_cache(maxsize=1024)  # events repeat their messages, and each takes many patterns
+@lru_cache(maxsize=1024)  # Events repeat their messages, and matching all patterns is slow.
 def without_credentials(message: str) -> str:
     """Return the message on one line, with its credentials replaced by "[hidden]".
 
@@ -99,6 +124,8 @@ def without_credentials(message: str) -> str:
     """
     if len(message) > _MAX_CHARACTERS:
         message = message[:_MAX_CHARACTERS].rpartition(" ")[0]
-    for pattern in _PATTERNS if message else ():
+    if not message:
+        return ""  # This saves compiling the patterns.
+    for pattern in _PATTERNS:
         message = re.sub(pattern, rf"\1{_HIDDEN}", message)
     return re.sub(_LONG_WORD, _hide_if_random, " ".join(message.split()))

@@ -1,4 +1,9 @@
-"""Deferred: a row of a table whose module is imported only when the row is used."""
+"""References to values and classes whose modules are imported only when they are needed.
+
+kschedx has tables with an entry for each kind of object, but most clusters have no Argo Rollouts or
+Volcano jobs. Importing the code for all entries would slow down every start. A table therefore
+holds `Deferred("package.module.Name")`, and the import happens on the first use of `.value`.
+"""
 
 import sys
 from collections.abc import Hashable, Mapping
@@ -12,7 +17,7 @@ T = TypeVar("T")
 
 
 class Deferred(Record, Generic[T], dict=True):
-    """The name of a value that few clusters need, such as the controller of Argo Rollouts."""
+    """A reference, by its dotted path, to a value that is imported on first use."""
 
     path: str
     """The module and the name in it, such as "kschedx.model.api.pod.Pod"."""
@@ -20,14 +25,15 @@ class Deferred(Record, Generic[T], dict=True):
     @cached_property
     def value(self) -> T:
         module, _, name = self.path.rpartition(".")
-        found: T = getattr(import_module(module), name)
-        return found
+        imported: T = getattr(import_module(module), name)
+        return imported
 
 
 class DeferredClass(Deferred[type[T]], Generic[T]):
-    """The name of a class that code can look for without importing it."""
+    """A reference to a class that can be used in lookups without importing the class."""
 
     base: type = object
+    """The base class of the stand-in that `if_loaded` returns."""
 
     @property
     def name(self) -> str:
@@ -35,9 +41,11 @@ class DeferredClass(Deferred[type[T]], Generic[T]):
 
     @property
     def if_loaded(self) -> type[T]:
-        """The class to look for. Before its import it has no instances, so a stand-in will do.
+        """The real class if its module has been imported, and else an empty stand-in class.
 
-        The result must not be stored.
+        Before the import, the class cannot have instances, so a search for instances of the
+        stand-in correctly finds none. Do not store the result, because the module may be imported
+        later.
         """
         return self.value if self._module in sys.modules else self._stand_in
 
@@ -51,16 +59,20 @@ class DeferredClass(Deferred[type[T]], Generic[T]):
 
 
 ByClass = Mapping[Hashable, T]
-"""A table that may name classes which are not imported."""
+"""A table whose keys are classes, or `DeferredClass` references to them."""
 
 
 def entry_for_class(kind: type, table: ByClass[T]) -> T | None:
-    """Return what a table has for exactly this class."""
-    return table.get(kind if kind in table else DeferredClass(f"{kind.__module__}.{kind.__name__}"))
+    """Return the table's value for exactly the class `kind`; None if it has none."""
+    if kind in table:
+        return table.get(kind)
+    return table.get(DeferredClass(f"{kind.__module__}.{kind.__name__}"))
 
 
 def inherited_entry(kind: type, table: ByClass[T]) -> T:
-    """Return what a table has for a class, or else for its nearest base class."""
-    return next(
-        found for base in kind.__mro__ if (found := entry_for_class(base, table)) is not None
-    )
+    """Return the table's value for the class `kind`, or else for its nearest base class.
+
+    The table must have an entry for one of these classes.
+    """
+    entries = (entry_for_class(base, table) for base in kind.__mro__)
+    return next(entry for entry in entries if entry is not None)

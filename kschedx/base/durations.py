@@ -12,8 +12,8 @@ from kschedx.base.lazy_regex import lazy_compile
 NANOSECONDS_PER_UNIT: Final = {
     "ns": 1,
     "us": 10**3,
-    "µs": 10**3,
-    "μs": 10**3,
+    "µs": 10**3,  # U+00B5, the micro sign
+    "μs": 10**3,  # U+03BC, the Greek letter mu
     "ms": 10**6,
     "s": 10**9,
     "m": 60 * 10**9,
@@ -30,6 +30,7 @@ _SECONDS_PER_UNIT: Final = {
 }
 _NUMBER: Final = r"([0-9]+(?:\.[0-9]*)?|\.[0-9]+)"
 _PART: Final = rf"{_NUMBER}({'|'.join(NANOSECONDS_PER_UNIT)})"
+"""Matches one number with its unit, such as "30m" in "1h30m"."""
 _DURATION: Final = lazy_compile(rf"([+-]?)((?:{_PART})+|0)")
 _UNSIGNED_DURATION: Final = lazy_compile(rf"(?:{_NUMBER}(?:{'|'.join(_SECONDS_PER_UNIT)}))+")
 _MAX_INT64_DIGITS: Final = 20
@@ -40,16 +41,19 @@ def parse_nanoseconds(text: str) -> int | None:
     match = _DURATION.fullmatch(text)
     if match is None:
         return None
+    sign = match[1]
+    unsigned_duration = match[2]
     total = 0
-    for number, unit in re.findall(_PART, match[2]):
+    for number, unit in re.findall(_PART, unsigned_duration):
         whole, _, fraction = number.partition(".")
         if len(whole) > _MAX_INT64_DIGITS:
             return None
-        fraction = fraction[:18]
+        fraction = fraction[:18]  # Further digits are worth far less than a nanosecond.
         total += int(whole or 0) * NANOSECONDS_PER_UNIT[unit]
         total += int(fraction or 0) * NANOSECONDS_PER_UNIT[unit] // 10 ** len(fraction)
-    if match[1] == "-":
+    if sign == "-":
         total = -total
+    # Go's time.Duration is an int64.
     return total if -(2**63) <= total < 2**63 else None
 
 

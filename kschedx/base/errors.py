@@ -6,13 +6,14 @@ prints them and exits. Any other exception that reaches the command line is a bu
 
 from typing import Final
 
-EXIT_USAGE = 2
 EXIT_FINDING: Final = 1
+"""The exit code of a command that has worked and has found a problem, such as a failed check."""
+EXIT_USAGE = 2
 EXIT_INPUT_UNUSABLE = 3
-
 EXIT_INTERNAL_ERROR = 4
 
 RIGHTS_HINT = "kschedx rbac prints the necessary rights"
+"""The hint for errors that are caused by missing RBAC permissions."""
 
 
 class KschedxError(Exception):
@@ -22,7 +23,7 @@ class KschedxError(Exception):
     message: one sentence that names the place (file, line, object), without a full stop.
     hint: what the user can do about it, or None.
     exit_code: the exit code of the process.
-    parts: the single errors, if it sums up several.
+    parts: the individual errors, if this error summarizes several.
     """
 
     parts: tuple["KschedxError", ...] = ()

@@ -1,4 +1,9 @@
-"""Large mappings that change a little: a change, a comparison and an index cost what differs.
+"""Immutable mappings that are cheap to change, to compare and to index.
+
+A simulation makes many versions of a large mapping, such as all pods by key, and each differs from
+the last in a few entries. An `Overlay` stores only those differences on top of a shared base. The
+time for `updated_mapping`, `changed_keys` and `Grouping.of` then depends on the number of changes,
+and not on the size of the mapping.
 
 A mapping that is passed to this module must not be modified afterwards. No value may be None.
 """
@@ -33,7 +38,11 @@ MAX_COPIED = 250
 
 
 class Overlay(Mapping[str, V]):
-    """A mapping that stores its changes to another. It has the order that a dict would have."""
+    """A read-only view of `base` without the `removed` keys, and with the `changed` entries.
+
+    Its order is the one that a dict would have after the same changes. Create it with
+    `updated_mapping`.
+    """
 
     def __init__(
         self, base: Mapping[str, V], changed: dict[str, V], removed: frozenset[str], size: int
@@ -41,17 +50,23 @@ class Overlay(Mapping[str, V]):
         self.base = base
         self.changed = changed
         self.removed = removed
-        """The keys of `base` that were removed, even if they were then added at the end."""
+        """The removed keys of `base`. A key that was added again is here and in `changed`."""
         self.last_step: tuple[object, Collection[str]] = None, ()
-        """The `changed` of the Overlay that this one was made from, and the keys of that step."""
+        """The previous version's `changed` dict, and the keys that were updated since that version.
+
+        The dict only identifies the previous version, so that `changed_keys` can take a shortcut.
+        """
         self._size = size
 
     def __getitem__(self, key: str) -> V:
-        return (self.changed if key in self.changed or key in self.removed else self.base)[key]
+        if key in self.changed or key in self.removed:
+            return self.changed[key]  # This raises KeyError for a removed key.
+        return self.base[key]
 
     def get(self, key: str, default: Any = None) -> Any:
-        is_own = key in self.changed or key in self.removed
-        return (self.changed if is_own else self.base).get(key, default)
+        if key in self.changed or key in self.removed:
+            return self.changed.get(key, default)
+        return self.base.get(key, default)
 
     def __contains__(self, key: object) -> bool:
         return key in self.changed or (key in self.base and key not in self.removed)
@@ -87,7 +102,10 @@ class Overlay(Mapping[str, V]):
         return _copy_with(self.base, self.changed, self.removed)
 
     def applied_to(self, part: Mapping[str, V], prefix: str) -> Mapping[str, V]:
-        """Return the entries whose keys have a prefix, given those of `base`."""
+        """Return this mapping's entries whose keys begin with `prefix`.
+
+        `part` must hold the entries of `base` with that prefix. The changes are applied to a copy.
+        """
         changed = {key: value for key, value in self.changed.items() if key.startswith(prefix)}
         removed = [key for key in self.removed if key in part]
         return _copy_with(part, changed, removed) if changed or removed else part
@@ -110,42 +128,60 @@ def _as_overlay(items: Mapping[str, V]) -> Overlay[V]:
 def updated_mapping(
     items: Mapping[str, V], changed: Mapping[str, V], removed: Collection[str] = ()
 ) -> Mapping[str, V]:
-    """Return the mapping without the `removed` keys, and then with the `changed` entries."""
+    """Return `items` without the `removed` keys, and then with the `changed` entries."""
     if type(items) is not Overlay and len(items) <= MAX_COPIED:
         return _copy_with(items, changed, removed)
+    # Overlays are never stacked: the new one has the same base, and all changes so far.
     old = _as_overlay(items)
-    gone = {key for key in removed if key in items}
-    size = len(old) - len(gone) + sum([key in gone or key not in old for key in changed])
-    of_base = old.removed.union(filter(old.base.__contains__, gone)) if gone else old.removed
-    new = Overlay(old.base, _copy_with(old.changed, changed, gone), of_base, size)
+    deleted = {key for key in removed if key in items}
+    added_count = sum([key in deleted or key not in old for key in changed])
+    size = len(old) - len(deleted) + added_count
+    removed_from_base = old.removed
+    if deleted:
+        removed_from_base = old.removed.union(filter(old.base.__contains__, deleted))
+    new = Overlay(old.base, _copy_with(old.changed, changed, deleted), removed_from_base, size)
     new.last_step = old.changed, dict.fromkeys([*removed, *changed])
     return new
 
 
 def changed_keys(before: Mapping[str, V], after: Mapping[str, V]) -> list[str]:
-    """Return the keys that have another object, or none. New ones are in the order of `after`."""
+    """Return the keys that were added, removed or given another value.
+
+    Values are compared by identity. Added keys are in the order that they have in `after`.
+    """
     if before is after:
         return []
     old = _as_overlay(before)
     new = _as_overlay(after)
     if old.base is not new.base:
-        return _compare(before, after)
-    source, keys = new.last_step
-    if source is not old.changed:
-        toggled = sorted(old.removed ^ new.removed)
-        keys = dict.fromkeys([*_compare(old.changed, new.changed), *toggled])
-    return [key for key in keys if before.get(key) is not after.get(key)]
+        return _compare_all_entries(before, after)
+    # If `after` was made directly from `before`, only the keys of that one step can differ.
+    previous_changes, candidates = new.last_step
+    if previous_changes is not old.changed:
+        removed_in_only_one = sorted(old.removed ^ new.removed)
+        candidates = dict.fromkeys(
+            [*_compare_all_entries(old.changed, new.changed), *removed_in_only_one]
+        )
+    return [key for key in candidates if before.get(key) is not after.get(key)]
 
 
-def _compare(before: Mapping[str, V], after: Mapping[str, V]) -> list[str]:
-    changed = list(compress(after, map(is_not, after.values(), map(before.get, after))))
-    if len(before) - sum(map(before.__contains__, changed)) == len(after) - len(changed):
-        return changed  # nothing was removed
-    return [*filterfalse(after.__contains__, before), *changed]
+def _compare_all_entries(before: Mapping[str, V], after: Mapping[str, V]) -> list[str]:
+    """Return the removed keys, and then the added or changed keys, by looking at every entry."""
+    # `map`, `compress` and `filterfalse` keep these loops over large mappings in C.
+    differs = map(is_not, after.values(), map(before.get, after))
+    added_or_changed = list(compress(after, differs))
+    changed_count = sum(map(before.__contains__, added_or_changed))
+    unchanged_count = len(after) - len(added_or_changed)
+    if len(before) == changed_count + unchanged_count:  # No key was removed.
+        return added_or_changed
+    return [*filterfalse(after.__contains__, before), *added_or_changed]
 
 
 class KeyOrder:
-    """Sorts some keys of related mappings, without a look at the others."""
+    """Sorts a few keys into the order of a large mapping, without iterating over the mapping.
+
+    The positions of the keys are cached, and reused for all overlays with the same base.
+    """
 
     def __init__(self) -> None:
         self._positions = cached_for_last(_positions)
@@ -156,9 +192,13 @@ class KeyOrder:
             return list(keys)
         overlay = _as_overlay(items)
         positions = self._positions(overlay.base)
-        late = {*filterfalse(positions.__contains__, keys), *overlay.removed.intersection(keys)}
-        early = sorted(filterfalse(late.__contains__, keys), key=positions.__getitem__)
-        return [*early, *filter(late.__contains__, overlay.changed)] if late else early
+        # As in a dict, a key that is new, or was removed and added again, comes at the end.
+        appended = set(filterfalse(positions.__contains__, keys))
+        appended |= overlay.removed.intersection(keys)
+        in_base_order = sorted(filterfalse(appended.__contains__, keys), key=positions.__getitem__)
+        if not appended:
+            return in_base_order
+        return [*in_base_order, *filter(appended.__contains__, overlay.changed)]
 
 
 def _positions(items: Mapping[str, object]) -> dict[str, int]:
@@ -166,35 +206,43 @@ def _positions(items: Mapping[str, object]) -> dict[str, int]:
 
 
 class Grouping(Generic[G, V]):
-    """An index that follows related mappings. It looks only at what differs from the last one."""
+    """An index of a mapping's keys by group, such as of pod keys by node.
+
+    `groups_of` returns the groups that a value belongs to. The index remembers the last mapping
+    that it was asked about, and updates only the entries that differ in the next one.
+    """
 
     def __init__(self, groups_of: Callable[[V], Collection[G]]) -> None:
         self._groups_of = groups_of
         self._last: tuple[Mapping[str, V], Mapping[G, AbstractSet[str]]] = {}, {}
 
     def of(self, items: Mapping[str, V]) -> Mapping[G, AbstractSet[str]]:
-        """Return the keys in each group that has any. Neither groups nor keys have an order."""
-        before, groups = self._last
-        if toggled := self._toggled(before, items):
-            groups = dict(groups)
+        """Return the keys of `items` in each non-empty group, in no particular order."""
+        previous_items, groups = self._last
+        if toggled := self._find_membership_changes(previous_items, items):
+            groups = dict(groups)  # Callers may still hold the previous result.
             for group, keys in toggled.items():
-                if members := groups.pop(group, set()) ^ keys:
+                # The symmetric difference adds the keys that join, and drops those that leave.
+                members = groups.pop(group, set()) ^ keys
+                if members:
                     groups[group] = members
         self._last = items, groups
         return groups
 
-    def _toggled(self, before: Mapping[str, V], items: Mapping[str, V]) -> Mapping[G, set[str]]:
+    def _find_membership_changes(
+        self, before: Mapping[str, V], items: Mapping[str, V]
+    ) -> Mapping[G, set[str]]:
         """Return the keys that join or leave each group."""
         toggled: dict[G, set[str]] = defaultdict(set)
-        if not before:  # the first call has nothing to compare
+        if not before:  # On the first call, every key joins its groups.
             for key, item in items.items():
                 for group in self._groups_of(item):
                     toggled[group].add(key)
             return toggled
         for key in changed_keys(before, items):
-            old = self._groups_of(before[key]) if key in before else ()
-            new = self._groups_of(items[key]) if key in items else ()
-            if old != new:
-                for group in {*old} ^ {*new}:
+            old_groups = self._groups_of(before[key]) if key in before else ()
+            new_groups = self._groups_of(items[key]) if key in items else ()
+            if old_groups != new_groups:
+                for group in {*old_groups} ^ {*new_groups}:
                     toggled[group].add(key)
         return toggled

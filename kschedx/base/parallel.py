@@ -1,4 +1,8 @@
-"""Splitting work into independent parts that can run in parallel."""
+"""Splitting work into independent parts that can run in parallel.
+
+Code with many pods or workloads to process takes a `ParallelMap` as a parameter. The command line
+passes one that uses several processes, and the default is `map_sequentially`.
+"""
 
 from collections.abc import Callable, Sequence
 from typing import Final, Protocol, TypeVar
@@ -6,12 +10,13 @@ from typing import Final, Protocol, TypeVar
 from kschedx.base.words import OnProgress
 
 PARTS: Final = 4
-"""The number of parts. It is fixed, so that results do not depend on the processors."""
+"""The number of parts. It is fixed, so that results do not depend on the number of CPUs."""
 
 Item = TypeVar("Item")
 Part = TypeVar("Part")
 Result = TypeVar("Result")
 Work = Callable[[Part, OnProgress], Result]
+"""A function that processes one part, and reports its progress to a callback."""
 
 
 class ParallelMap(Protocol):

@@ -1,6 +1,8 @@
-"""Markers that control how a type appears in JSON reports.
+"""Markers that control how the fields and properties of a class appear in JSON reports.
 
-By default, a report includes all fields of a class, but none of its properties.
+By default, the output of `-o json` includes all fields of a report's class, but none of its
+properties. Annotate a field as `Hidden[int]` to leave it out, and decorate a method with
+`@published` instead of `@property` to include it.
 """
 
 from __future__ import annotations
@@ -9,7 +11,7 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Annotated, Any, Final, TypeVar
 
 if TYPE_CHECKING:
-    published = property  # type checkers only know this one
+    published = property  # Type checkers give special treatment only to `property` itself.
 else:
 
     class published(property):  # noqa: N801  # used like `property`
@@ -18,6 +20,7 @@ else:
 
 T = TypeVar("T")
 
+# The tags by which the JSON encoder recognizes the three annotated types below.
 SHORTENED: Final = "shortened"
 NAMED: Final = "named"
 HIDDEN: Final = "hidden"

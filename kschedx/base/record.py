@@ -1,4 +1,8 @@
-"""Record, the base class of kschedx's own immutable values, and their cached properties."""
+"""`Record`, the base class of kschedx's own immutable data classes.
+
+This module also exports the helpers that go with it. `field` and `replace` work like their
+namesakes in `dataclasses`, and `cached_property` like the one in `functools`.
+"""
 
 import functools
 import sys

@@ -1,4 +1,9 @@
-"""How near one name is to another, and which one someone probably meant."""
+"""Finds the existing name that a user or a manifest probably meant.
+
+If a nodeSelector asks for "gpu-pol" and the nodes have "gpu-pool", that is a *typo*. Names such as
+"zone-a" and "zone-b" also differ in only one letter, but they are members of a *series*, so neither
+is taken for a typo of the other.
+"""
 
 import enum
 from collections.abc import Iterable, Sequence
@@ -13,13 +18,16 @@ _LONG_NAME: Final = 12
 """The length from which two wrong letters still leave no doubt about the name that was meant."""
 _SEPARATORS: Final = lazy_compile(r"[^a-z0-9]")
 _WORD: Final = lazy_compile(r"([a-z]{2,})\d*")
+"""Matches a word of two or more letters, which digits may follow. The group is the word."""
 _COUNTER: Final = lazy_compile(r"\d+[a-z]?\b|\d+|(?<=[-_.])[a-z]\b")
 """Matches what tells the members of a series apart, as in zone-a, eu-1b or data-0."""
 _PSEUDONYM: Final = lazy_compile(r"[a-z]+-r*\d+")
-"""Matches a word with a number, such as value-2. Redaction gives such names to unrelated things."""
+"""Matches a name such as value-2. A redacted snapshot gives such names to unrelated things."""
 
 
 class _Nearness(enum.IntEnum):
+    """How closely two names are related. A lower value means closer."""
+
     TYPO = enum.auto()
     VARIANT = enum.auto()
     """Another version, model or member of a series, as apps is of apps-v1."""
@@ -27,18 +35,23 @@ class _Nearness(enum.IntEnum):
 
 
 def _nearness(name: str, other: str) -> tuple[_Nearness, int]:
-    """Return how near two names are, and the number of mistakes in a typo."""
+    """Return how near two names are, and the number of mistakes if one is a typo (else 0)."""
     is_series = _COUNTER.sub("#", other) == _COUNTER.sub("#", name)
-    if not is_series and (mistakes := _mistakes(name.lower(), other.lower())) is not None:
-        return _Nearness.TYPO, mistakes
+    if not is_series:
+        mistakes = _count_mistakes(name.lower(), other.lower())
+        if mistakes is not None:
+            return _Nearness.TYPO, mistakes
     if _PSEUDONYM.fullmatch(name) and _PSEUDONYM.fullmatch(other):
         return _Nearness.OTHER, 0
-    is_variant = name != other and (stem := _stem(name)) and stem == _stem(other)
-    return _Nearness.VARIANT if is_variant else _Nearness.OTHER, 0
+    if name != other:
+        stem = _stem(name)
+        if stem and stem == _stem(other):
+            return _Nearness.VARIANT, 0
+    return _Nearness.OTHER, 0
 
 
 def nearest_first(name: str, names: Iterable[str]) -> list[str]:
-    """Return all names: those that `name` misspells, its variants, and the rest by resemblance."""
+    """Sort `names` by how near they are to `name`: an equal name, typos, variants, the rest."""
 
     def distance(other: str) -> tuple[object, ...]:
         resemblance = SequenceMatcher(None, name, other).ratio()
@@ -48,20 +61,26 @@ def nearest_first(name: str, names: Iterable[str]) -> list[str]:
 
 
 def closest_names(name: str, names: Iterable[str], count: int = 3) -> list[str]:
-    """Return suggestions for a name that does not exist, the best first. None may be right."""
+    """Return up to `count` suggestions for a name that does not exist, the best first.
+
+    They only resemble the name, and may all be wrong. For a likely typo, use
+    `likely_intended_name`.
+    """
     return sorted(get_close_matches(name, list(names), n=count), key=partial(_nearness, name))
 
 
 def near_names(name: str, names: Iterable[str]) -> list[str]:
-    """Return the names that are worth trying in place of this one: typos, and then variants."""
-    return nearest_first(name, {n for n in names if _nearness(name, n)[0] < _Nearness.OTHER})
+    """Return the names that are worth trying in place of `name`: typos, and then variants."""
+    related = {other for other in names if _nearness(name, other)[0] < _Nearness.OTHER}
+    return nearest_first(name, related)
 
 
 def likely_intended_name(name: str, names: Iterable[str]) -> str:
-    """Return the name of which this one is probably a misspelling; empty if there is none.
+    """Return the one of `names` that `name` probably misspells; empty if there is none.
 
-    Case and separators are ignored, and one letter may be wrong, missing, extra or swapped. A key
-    may also have another domain. Members of a series, such as zone-a and zone-b, are no typos.
+    Case and separators are ignored, and one letter may be wrong, missing, extra or swapped, or two
+    in a long name. A label key may also have another prefix before its slash. Members of a series,
+    such as zone-a and zone-b, are not typos.
     """
     typos = (other for other in names if _nearness(name, other)[0] is _Nearness.TYPO)
     return next(iter(nearest_first(name, typos)), "")
@@ -78,26 +97,52 @@ def _stem(name: str) -> list[str]:
     return [word[1] for word in words if word]
 
 
-def _mistakes(ours: str, theirs: str) -> int | None:
-    """Return the number of typing mistakes between two names; None if there are too many."""
-    (our_domain, _, ours), (their_domain, _, theirs) = ours.rpartition("/"), theirs.rpartition("/")
-    ours, theirs = _SEPARATORS.sub("", ours), _SEPARATORS.sub("", theirs)
-    shorter = min(len(ours), len(theirs))
-    is_shuffled = shorter > _LONG_NAME // 2 and sorted(ours) == sorted(theirs)
-    allowed = 2 if shorter >= _LONG_NAME or is_shuffled else int(shorter > 2)  # noqa: PLR2004
-    count = next((n for n in range(allowed + 1) if _within(ours, theirs, n)), None)
-    if count and shorter == len(ours) == len(theirs) <= 4 and set(ours) != set(theirs):  # noqa: PLR2004
-        return None  # ssd and hdd, or cpu and gpu, are different words
-    return None if count is None else count + (our_domain != their_domain)
+def _count_mistakes(name: str, other: str) -> int | None:
+    """Return the number of typing mistakes between two lowercase names; None if too many.
+
+    Another prefix of a label key, such as "example.com/", counts as one more mistake.
+    """
+    domain, _, name = name.rpartition("/")
+    other_domain, _, other = other.rpartition("/")
+    name = _SEPARATORS.sub("", name)
+    other = _SEPARATORS.sub("", other)
+
+    # The longer the names are, the less likely they are to be similar by chance.
+    shorter_length = min(len(name), len(other))
+    has_same_letters = shorter_length > _LONG_NAME // 2 and sorted(name) == sorted(other)
+    if shorter_length >= _LONG_NAME or has_same_letters:
+        allowed = 2
+    elif shorter_length > 2:  # noqa: PLR2004
+        allowed = 1
+    else:
+        allowed = 0
+    count = next(
+        (limit for limit in range(allowed + 1) if _is_within_edits(name, other, limit)), None
+    )
+    if count is None:
+        return None
+    are_short_words = len(name) == len(other) <= 4  # noqa: PLR2004
+    if count and are_short_words and set(name) != set(other):
+        return None  # "ssd" and "hdd", or "cpu" and "gpu", are different words.
+    return count if domain == other_domain else count + 1
 
 
-def _within(ours: str, theirs: str, mistakes: int) -> bool:
-    while ours and ours[:1] == theirs[:1]:
-        ours = ours[1:]
-        theirs = theirs[1:]
-    if not mistakes or abs(len(ours) - len(theirs)) > mistakes:
-        return ours == theirs
-    rests = [(ours[1:], theirs), (ours, theirs[1:]), (ours[1:], theirs[1:])]
-    if ours[:2] == theirs[1::-1]:
-        rests.append((ours[2:], theirs[2:]))
-    return any(_within(one, other, mistakes - 1) for one, other in rests)
+def _is_within_edits(name: str, other: str, mistakes: int) -> bool:
+    """Return whether at most `mistakes` edits turn one name into the other.
+
+    An edit deletes, inserts or replaces one letter, or swaps two adjacent letters.
+    """
+    while name and name[:1] == other[:1]:
+        name = name[1:]
+        other = other[1:]
+    if not mistakes or abs(len(name) - len(other)) > mistakes:
+        return name == other
+    # The first letters differ. Try each edit there, and compare what remains.
+    remainders = [
+        (name[1:], other),  # deleted
+        (name, other[1:]),  # inserted
+        (name[1:], other[1:]),  # replaced
+    ]
+    if name[:2] == other[:2][::-1]:
+        remainders.append((name[2:], other[2:]))  # swapped
+    return any(_is_within_edits(rest, other_rest, mistakes - 1) for rest, other_rest in remainders)

@@ -1,4 +1,9 @@
-"""Helpers that format names and numbers, and that escape untrusted text for output."""
+"""Helpers that build the English of answers, and that escape untrusted text for output.
+
+Most functions join names into lists such as "a, b and 2 more", inflect nouns, or turn a clause into
+a sentence. `printable` is for text from a cluster or a manifest, which could otherwise control the
+user's terminal or a CI server.
+"""
 
 import json
 import re
@@ -40,7 +45,10 @@ Such a command can start in the middle of a line. Examples are ::error:: and ##[
 
 
 def join_names(names: Sequence[str], last: str = "and") -> str:
-    """Join names as "a, b and c", or as "a, b, c and 4 more" if there are many."""
+    """Join names as "a, b and c", or as "a, b, c and 4 more" if there are many.
+
+    `last` is the word before the last item, such as "or".
+    """
     if len(names) > MAX_NAMES_LISTED + 1:
         return f"{', '.join(names[:MAX_NAMES_LISTED])} {last} {len(names) - MAX_NAMES_LISTED} more"
     if len(names) <= 1:
@@ -50,7 +58,10 @@ def join_names(names: Sequence[str], last: str = "and") -> str:
 
 def join_all(names: Sequence[str]) -> str:
     """Join names as "a, b, c and d", however many they are."""
-    return " and ".join(filter(None, (", ".join(names[:-1]), *names[-1:])))
+    if not names:
+        return ""
+    all_but_last = ", ".join(names[:-1])
+    return " and ".join(part for part in (all_but_last, names[-1]) if part)
 
 
 def format_count(count: int, noun: str) -> str:
@@ -65,13 +76,13 @@ def printable(text: str) -> str:
     such as "\x1b" or "\u202e". Commands for CI servers, such as ::error::, are escaped too.
     """
     if not text.isprintable():
-        text = "".join(map(_visible, text))
-    if "::" not in text and "##" not in text:  # much faster than the pattern
+        text = "".join(map(_escape_if_unprintable, text))
+    if "::" not in text and "##" not in text:  # This test is much faster than the pattern.
         return text
     return CI_COMMAND.sub(lambda start: f"\\x{ord(start[0]):x}", text)
 
 
-def _visible(character: str) -> str:
+def _escape_if_unprintable(character: str) -> str:
     if character.isprintable():
         return character
     return character.encode("unicode_escape").decode()
@@ -85,16 +96,21 @@ def has_hidden_characters(text: str) -> bool:
 def visible_json(text: str) -> str:
     """Escape non-printable characters and CI commands in JSON, without changing its value."""
     if has_hidden_characters(text):
-        text = "".join(json.dumps(c)[1:-1] if has_hidden_characters(c) else c for c in text)
+        # `json.dumps` gives the escape sequence in quotes, which the slice removes.
+        text = "".join(
+            json.dumps(character)[1:-1] if has_hidden_characters(character) else character
+            for character in text
+        )
     return CI_COMMAND.sub(lambda start: f"\\u{ord(start[0]):04x}", text)
 
 
 _LONG_NAME: Final = lazy_compile(r"[a-z0-9.-]{25,}")
-_FIRST_WORDS: Final = frozenset(
+_ENGLISH_FIRST_WORDS: Final = frozenset(
     "a admission all an another both creating each every it its neither no node none one only pod "  # noqa: SIM905
     "once that the their there they anti-affinity claim namespace volume line names new "
     "other release".split()
 )
+"""Words that are taken for English at the start of a clause, and not for an object's name."""
 
 
 def join_few_names(names: Sequence[str], last: str = "and") -> str:
@@ -110,23 +126,32 @@ def join_few_names(names: Sequence[str], last: str = "and") -> str:
 
 
 def best_names(best: Sequence[str], others: Sequence[str] | None = None) -> str:
-    """Join the names of the best nodes with "or", such as those with the highest score.
+    """Join the names of the best nodes, such as those with the highest score, as "a, b or c".
 
-    If the list is cut, its count includes the worse choices. It is a minimum if those are unknown.
+    `others` are the nodes that would also do, but are worse. If the list of names has to be cut,
+    they are included in the count: "a, b or 7 more". If `others` is None, their number is unknown,
+    and the count is a minimum: "a, b or at least 2 other nodes".
     """
     is_cut = join_few_names(best) != join_names(best)
-    if others is None:
-        names = join_few_names(best, "or at least" if is_cut else "or")
-        return f"{names.removesuffix(' more')} other nodes" if is_cut else names
-    return join_few_names([*best, *others] if is_cut else best, "or")
+    if others is not None:
+        return join_few_names([*best, *others] if is_cut else best, "or")
+    if not is_cut:
+        return join_few_names(best, "or")
+    return f"{join_few_names(best, 'or at least').removesuffix(' more')} other nodes"
 
 
 def format_range(fewest: int, most: int, word: str = "") -> str:
-    """Return "3", "2 or 3", "1 to 3" or "up to 3". A `word` such as "all 3" stands for `most`."""
-    top = word or str(most)
+    """Format a range of counts as "3", "2 or 3", "1 to 3" or "up to 3".
+
+    If `word` is given, such as "all 3", it is printed in place of `most`.
+    """
+    upper = word or str(most)
     if fewest == most:
-        return top
-    return f"{fewest} {'or' if most == fewest + 1 else 'to'} {top}" if fewest else f"up to {top}"
+        return upper
+    if not fewest:
+        return f"up to {upper}"
+    conjunction = "or" if most == fewest + 1 else "to"
+    return f"{fewest} {conjunction} {upper}"
 
 
 def inflect(count: int, singular: str, plural: str) -> str:
@@ -163,13 +188,19 @@ def as_sentence(clause: str) -> str:
 
 
 def end_sentence(text: str) -> str:
-    """Like `begin_sentence`, for a text that may have its end already, as a quoted message has."""
+    """Turn the text into a sentence with `begin_sentence`, unless it is empty or already ends one.
+
+    Use this for a text that may end in a quoted message with its own full stop.
+    """
     return text if not text or text.endswith((".", "?", '."')) else begin_sentence(text)
 
 
 def begin_sentence(clause: str) -> str:
-    """Like `as_sentence`, but for a clause that may begin with a name, which keeps its case."""
-    is_prose = clause.partition(" ")[0] in _FIRST_WORDS
+    """Add a full stop, and capitalize the first word only if it is a known English word.
+
+    Use this in place of `as_sentence` if the clause may begin with an object's name.
+    """
+    is_prose = clause.partition(" ")[0] in _ENGLISH_FIRST_WORDS
     return as_sentence(clause) if is_prose else f"{clause}."
 
 

@@ -1,5 +1,6 @@
-"""The commands, one per module. Each parses its options, computes one report and prints it.
+"""The command line: options, terminal output and exit codes.
 
-Code belongs here if it knows about options, the terminal or exit codes.
-Importing a command must be fast, so kubernetes, yaml, msgspec and rich are imported in functions.
+Open `main.py` first, which lists the subcommands. Each subcommand has a module, such as `why.py`,
+that parses its options, gets one report from `kschedx.answers` and prints it. Importing a command
+must be fast, so kubernetes, yaml, msgspec and rich are imported inside functions.
 """

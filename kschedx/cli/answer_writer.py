@@ -1,4 +1,10 @@
-"""Writes an answer. A terminal gets its verdict and its rows before the search for fixes."""
+"""Prints a command's answer, in stages if the output is a terminal.
+
+The search for fixes can take seconds, but the first lines of the answer are known earlier. On a
+terminal they are printed at once, with the progress bar below them, and the rest follows when the
+report is finished. A *card* is the text form of a report, and a part of it is *settled* when no
+later work will change it.
+"""
 
 from __future__ import annotations
 
@@ -44,13 +50,15 @@ class AnswerWriter:
         self._details = details
         self._bar = ExitStack()
         self._on_progress: OnProgress = no_progress
-        self._written = ""
+        self._printed_text = ""
+        """The beginning of the answer that is already on the screen."""
 
     @contextmanager
     def progress(self, doing: str) -> Iterator[OnProgress]:
-        """Show a progress bar during the `with` block, below what has been written."""
+        """Show a progress bar in the `with` block. `doing` is its label, such as "explaining"."""
         with self._bar:
             self._start_bar(doing)
+            # The bar is replaced whenever a part is printed, so look up the callback on each call.
             yield lambda what, done, total: self._on_progress(what, done, total)
 
     def _start_bar(self, doing: str) -> None:
@@ -58,7 +66,11 @@ class AnswerWriter:
         self._on_progress = self._bar.enter_context(bar)
 
     def on_settled(self, as_card: Callable[[Report], Card], fix: int | None) -> OnSettled[Report]:
-        """Return the function that writes the beginning of a card, within `progress`."""
+        """Return the callback that prints the settled part of an unfinished report.
+
+        Use it only within `progress`. `fix` is the value of --fix. The callback does nothing with
+        that option, for other formats than text, or if stdout is not a terminal.
+        """
         from kschedx.output.render.text.card import render_beginning
         from kschedx.output.reports.printable import printable_report
         from kschedx.output.reports.settled import Settled, ignore_unfinished
@@ -67,7 +79,7 @@ class AnswerWriter:
             card = as_card(printable_report(add_cluster_options(report, self._sources)))
             text = render_beginning(card, settled, self._style)
             self._bar.close()
-            sys.stdout.write(self._unwritten(text))
+            sys.stdout.write(self._take_unwritten_part(text))
             sys.stdout.flush()
             self._start_bar("simulating" if settled is Settled.VERDICT else "searching for fixes")
 
@@ -80,7 +92,9 @@ class AnswerWriter:
         """Write the finished report, apart from the beginning that is on the screen already."""
         write_report(
             report,
-            lambda report, style: self._unwritten(as_text(report, self._in_width(style))),
+            lambda report, style: self._take_unwritten_part(
+                as_text(report, self._keep_initial_width(style))
+            ),
             self._output,
             self._display,
             details=self._details,
@@ -93,14 +107,17 @@ class AnswerWriter:
     def _style(self) -> Style:
         return style_of_stdout(self._display, self._snapshot, details=self._details)
 
-    def _in_width(self, style: Style) -> Style:
-        """Keep the width of the beginning, although the window may have changed since."""
+    def _keep_initial_width(self, style: Style) -> Style:
+        """Return the style with the width of the text so far, even if the window was resized."""
         from kschedx.base.record import replace
 
-        return replace(style, width=self._style.width) if self._written else style
+        return replace(style, width=self._style.width) if self._printed_text else style
 
-    def _unwritten(self, text: str) -> str:
-        """Return the rest of the text. If it began otherwise, all of it follows as a correction."""
-        written = self._written
-        self._written = text
+    def _take_unwritten_part(self, text: str) -> str:
+        """Return the part of `text` that is not on the screen yet, and remember it as written.
+
+        If `text` does not begin with what was printed, all of it is returned, as a correction.
+        """
+        written = self._printed_text
+        self._printed_text = text
         return text.removeprefix(written) if text.startswith(written) else f"\n{text}"

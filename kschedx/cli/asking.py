@@ -1,4 +1,11 @@
-"""Asks the live cluster about a change, as far as --dry-run=server and --read-keys allow it."""
+"""Asks the live cluster about a change, for the options --dry-run=server and --read-keys.
+
+With --dry-run=server, each object that the change would write is sent to the real API server as a
+dry run, and so is a pod from its template. That shows what webhooks and policies would reject or
+add. A `DryRunQuestion` describes one such write. With --read-keys, the key names of the Secrets and
+ConfigMaps that new pods need are read. The results are stored in the snapshot, where the simulation
+finds them.
+"""
 
 import itertools
 from collections.abc import Callable, Mapping, Sequence
@@ -45,9 +52,10 @@ from kschedx.replay.apiserver.dry_run_bodies import (
 from kschedx.replay.apiserver.write import Write
 
 _MAX_OBJECTS: Final = 500
-"""Further objects are a doubt."""
+"""The most objects that each option asks about. The answer reports further ones as unchecked."""
 _JSON: Final = "application/json"
-_MAX_MESSAGE: Final = 400
+_MAX_MESSAGE_LENGTH: Final = 400
+"""The number of characters that are kept of a message from the server."""
 _NOT_SENT: Final = Reply(0, "its name is not sent, as it has unusual characters")
 
 
@@ -58,19 +66,17 @@ def with_answers(
     access: ClusterAccess,
     on_progress: OnProgress,
 ) -> Snapshot:
-    """Return the snapshot with the server's answers about the writes. Raises KschedxError."""
+    """Return the snapshot with the server's answers about the writes. Raises KschedxError.
+
+    `find_writes` returns the writes that the change would make to a given snapshot.
+    """
+    # An empty `dry_runs` makes each write prepare a question, without having an answer yet.
     snapshot = replace(snapshot, dry_runs={} if options.asks_server else None)
     writes = find_writes(snapshot)
     cluster = access.connect()
     try:
         if options.read_keys:
-            names = required_objects(writes, snapshot)[:_MAX_OBJECTS]
-            read = in_parallel(lambda name: read_keys(cluster, *name), names, AT_A_TIME)
-            known = (
-                (name, keys) for name, keys in zip(names, read, strict=True) if keys is not True
-            )
-            by_name = {name: None if isinstance(keys, bool) else keys for name, keys in known}
-            snapshot = replace(snapshot, read_keys=by_name)
+            snapshot = _with_keys(snapshot, writes, cluster)
         if options.asks_server:
             snapshot = _with_dry_runs(snapshot, writes, cluster, on_progress)
     finally:
@@ -78,76 +84,115 @@ def with_answers(
     return snapshot
 
 
+def _with_keys(snapshot: Snapshot, writes: Sequence[Write], cluster: ClusterConnection) -> Snapshot:
+    """Return the snapshot with the key names of the Secrets and ConfigMaps that the writes need."""
+    names = required_objects(writes, snapshot)[:_MAX_OBJECTS]
+    results = in_parallel(lambda name: read_keys(cluster, *name), names, AT_A_TIME)
+    keys_by_name: dict[tuple[str, str, str], frozenset[str] | None] = {}
+    for name, result in zip(names, results, strict=True):
+        # If the keys cannot be read, the result says whether the object may exist all the same.
+        if not isinstance(result, bool):
+            keys_by_name[name] = result
+        elif not result:
+            keys_by_name[name] = None  # The object does not exist.
+    return replace(snapshot, read_keys=keys_by_name)
+
+
 def _with_dry_runs(
     snapshot: Snapshot, writes: Sequence[Write], cluster: ClusterConnection, on_progress: OnProgress
 ) -> Snapshot:
-    of_writes = [question for write in writes if (question := write.dry_run.question)]
-    of_pods = {w.name.parts: question_for_next_pod(w, snapshot) for w in with_more_pods(writes)}
-    asked = {question.key: question for question in (*of_writes, *of_pods.values())}
-    answers = _answers(cluster, asked, on_progress)
-    written = {w.name for w in writes}
+    """Return the snapshot with the results of dry runs for the writes and for their new pods."""
+    write_questions = [question for write in writes if (question := write.dry_run.question)]
+    # A workload can get new pods without a new template, as when it is scaled up.
+    pod_questions = {
+        write.name.parts: question_for_next_pod(write, snapshot) for write in with_more_pods(writes)
+    }
+    questions = {question.key: question for question in (*write_questions, *pod_questions.values())}
+    answers = _send_dry_runs(cluster, questions, on_progress)
+    written_names = {write.name for write in writes}
     next_pods = {
-        name: result_for_next_pod(q, answers[q.key], written) for name, q in of_pods.items()
+        name: result_for_next_pod(question, answers[question.key], written_names)
+        for name, question in pod_questions.items()
     }
     return replace(snapshot, dry_runs=answers, next_pods=next_pods)
 
 
-def _answers(
+def _send_dry_runs(
     cluster: ClusterConnection, questions: Mapping[bytes, DryRunQuestion], on_progress: OnProgress
 ) -> dict[bytes, DryRunAnswer]:
-    asked = list(questions.values())[:_MAX_OBJECTS]
+    """Send the dry runs in parallel, and return an answer for each key of `questions`."""
+    to_send = list(questions.values())[:_MAX_OBJECTS]
     done = itertools.count(1)
-    versions = list({str(each.document.get("apiVersion")): None for each in asked})
-    served = dict(
-        zip(versions, in_parallel(partial(kinds_in, cluster), versions, AT_A_TIME), strict=True)
-    )
+    # The URL of an object depends on its kind, so first discover the kinds of each API version.
+    versions = list(dict.fromkeys(map(_api_version_of, to_send)))
+    discovered = in_parallel(partial(kinds_in, cluster), versions, AT_A_TIME)
+    kinds_by_version = dict(zip(versions, discovered, strict=True))
 
-    def answer(question: DryRunQuestion) -> DryRunAnswer:
-        found = _Asking(cluster, question).answer(served[str(question.document.get("apiVersion"))])
-        on_progress("objects", next(done), len(asked))
-        return found
+    def ask(question: DryRunQuestion) -> DryRunAnswer:
+        answer = _DryRunSender(cluster, question).answer(
+            kinds_by_version[_api_version_of(question)]
+        )
+        on_progress("objects", next(done), len(to_send))
+        return answer
 
     too_many = DryRunAnswer(Reply(0, f"only the first {_MAX_OBJECTS} objects are sent to it"))
-    answers = zip(questions, in_parallel(answer, asked, AT_A_TIME), strict=False)
+    answers = zip(questions, in_parallel(ask, to_send, AT_A_TIME), strict=False)
     return dict.fromkeys(questions, too_many) | dict(answers)
 
 
-class _Asking(Record):
-    """The requests for one question."""
+def _api_version_of(question: DryRunQuestion) -> str:
+    return str(question.document.get("apiVersion"))
+
+
+class _DryRunSender(Record):
+    """Sends the requests for one question. `send` makes each of them a dry run."""
 
     cluster: ClusterConnection
     question: DryRunQuestion
 
     def answer(self, kinds: Mapping[str, ServedKind] | None) -> DryRunAnswer:
+        """Try the write. If the server admits it, try a pod from its template too.
+
+        `kinds` are the kinds that the server has in the object's API version. None means that they
+        are unknown, or that an aggregated API server has them, which might ignore dryRun.
+        """
         document = self.question.document
         if kinds is None:
             return DryRunAnswer(
                 Reply(0, "its API is aggregated or does not answer, so it is not asked")
             )
-        if (kind := kinds.get(str(document.get("kind")))) is None:
-            missing = (
+        kind = kinds.get(str(document.get("kind")))
+        if kind is None:
+            message = (
                 f"the server has no kind {document.get('kind')} in {document.get('apiVersion')}"
             )
-            return DryRunAnswer(self._masked(Reply(HTTPStatus.NOT_FOUND, missing)))
+            return DryRunAnswer(self._mask_reply(Reply(HTTPStatus.NOT_FOUND, message)))
+
         reply = self._write(kind)
-        has_pod = reply.is_admitted and self.question.with_pod
+        tries_pod = reply.is_admitted and self.question.with_pod
         workload = reply.value if reply.succeeds else document
-        pod = trial_pod(workload, self.question) if has_pod else None
+        pod = trial_pod(workload, self.question) if tries_pod else None
         if pod is None:
-            return DryRunAnswer(self._masked(reply))
-        of_claims = (self._create(each) for each in trial_claims(workload, self.question))
-        refusals = (each for each in of_claims if not each.is_admitted)
-        of_pod = next(refusals, None) or self._create(pod)
-        real = as_stated(of_pod.value, Pod) if of_pod.succeeds else None
+            return DryRunAnswer(self._mask_reply(reply))
+
+        # A StatefulSet creates a pod's claims first, and does not create the pod if that fails.
+        claim_replies = (self._create(claim) for claim in trial_claims(workload, self.question))
+        refusals = (claim_reply for claim_reply in claim_replies if not claim_reply.is_admitted)
+        pod_reply = next(refusals, None) or self._create(pod)
+        admitted_pod = as_stated(pod_reply.value, Pod) if pod_reply.succeeds else None
         return DryRunAnswer(
-            self._masked(reply), self._masked(of_pod, pod), real and _without_texts(real)
+            self._mask_reply(reply),
+            self._mask_reply(pod_reply, pod),
+            _without_volatile_fields(admitted_pod) if admitted_pod else None,
         )
 
     def _create(self, document: Value) -> Reply:
+        """Try to create a pod or a claim in the question's namespace."""
         path = core_kind(document["kind"]).path(self.question.namespace)
         return send(self.cluster, "POST", path, (_JSON, document), {}) if path else _NOT_SENT
 
     def _write(self, kind: ServedKind) -> Reply:
+        """Send the request that the question's verb stands for, and return the reply."""
         question = self.question
         document = trial_object(self.question)
         name = str(value_at(document, "metadata.name"))
@@ -161,57 +206,73 @@ class _Asking(Record):
             "fieldManager": question.manager,
             "fieldValidation": "Strict" if question.is_strict else "Warn",
         }
-        if question.verb == "apply":
+        if question.verb == "apply":  # This is a server-side apply.
             query["force"] = str(question.forces_conflicts).lower()
             return send(
                 self.cluster, "PATCH", path, ("application/apply-patch+yaml", document), query
             )
-        reply = (
-            Reply(HTTPStatus.NOT_FOUND) if question.verb == "create" else self._update(path, query)
-        )
-        if reply.status == HTTPStatus.NOT_FOUND:
-            return send(self.cluster, "POST", collection, (_JSON, document), query)
-        return reply
+        if question.verb != "create":
+            reply = self._update(path, query)
+            if reply.status != HTTPStatus.NOT_FOUND:
+                return reply
+        # The object is to be created, or does not exist yet.
+        return send(self.cluster, "POST", collection, (_JSON, document), query)
 
     def _update(self, path: str, query: Mapping[str, str]) -> Reply:
+        """Try to replace or patch the existing object. The reply is a 404 if it does not exist."""
         question = self.question
         document = self.question.document
-        is_secret = document.get("kind") == "Secret"  # it is never read
+        # The stored version of a Secret is not fetched, so that its values stay in the cluster.
+        is_secret = document.get("kind") == "Secret"
         live = Reply(HTTPStatus.OK, value={}) if is_secret else get(self.cluster, path)
         if not live.succeeds:
             return live
         if question.verb == "replace":
             version = {"resourceVersion": value_at(live.value, "metadata.resourceVersion")}
-            whole = document | {"metadata": document["metadata"] | version}
-            return send(self.cluster, "PUT", path, (_JSON, whole), query)
+            replacement = document | {"metadata": document["metadata"] | version}
+            return send(self.cluster, "PUT", path, (_JSON, replacement), query)
         patch = document if is_secret else merge_patch_for(question, live.value)
         body = "application/merge-patch+json", patch
         return send(self.cluster, "PATCH", path, body, query) if patch else live
 
-    def _masked(self, reply: Reply, sent: Value | None = None) -> Reply:
-        """Return a reply without its object, and without secret values in its texts."""
+    def _mask_reply(self, reply: Reply, sent: Value | None = None) -> Reply:
+        """Return the reply without its body, and with secret values hidden in its messages.
+
+        `sent` is the object that the reply is about, if that is not the question's own object.
+        """
         document = sent or self.question.document
         is_secret = document.get("kind") == "Secret"
         secrets = secrets_of(document) | (secrets_of(reply.value) if is_secret else set())
 
-        def safe(text: str) -> str:
+        def sanitize(text: str) -> str:
             text = masked(text, secrets)
-            # A policy may quote the stored Secret, which is never read.
+            # A policy may quote the stored Secret, whose values are not known here. So hide
+            # everything that looks like base64.
             text = without_base_64(text) if is_secret else text
-            return printable(_in_short(text)[:_MAX_MESSAGE])
+            return printable(_condense_message(text)[:_MAX_MESSAGE_LENGTH])
 
-        warnings = tuple(map(safe, reply.warnings))
-        return Reply(reply.status, safe(reply.message), None, warnings, _in_short(reply.message))
+        warnings = tuple(map(sanitize, reply.warnings))
+        return Reply(
+            reply.status,
+            sanitize(reply.message),
+            warnings=warnings,
+            unmasked=_condense_message(reply.message),
+        )
 
 
-def _in_short(text: str) -> str:
+def _condense_message(text: str) -> str:
+    """Return a message of the server on one line, without the objects that it quotes."""
     return " ".join(without_dumps(text).split())
 
 
-def _without_texts(pod: Pod) -> Pod:
-    """Keep what admission may have added for scheduling, and nothing that differs between runs."""
+def _without_volatile_fields(pod: Pod) -> Pod:
+    """Return the pod without the parts that can differ between two dry runs.
+
+    These are its generated name, uid, annotations, timestamp and status, and the volume for the
+    service account's token, whose name is random. What matters for scheduling is kept.
+    """
     metadata = replace(pod.metadata, name="new", uid="new", annotations={}, creation_timestamp=None)
     volumes = tuple(
-        each for each in pod.spec.volumes if not each.name.startswith("kube-api-access")
+        volume for volume in pod.spec.volumes if not volume.name.startswith("kube-api-access")
     )
     return Pod(metadata=metadata, spec=replace(pod.spec, volumes=volumes))

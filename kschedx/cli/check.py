@@ -1,4 +1,10 @@
-"""`kschedx check`, which reports what would go wrong if manifests were applied."""
+"""The command `kschedx check`, which reports what would go wrong if manifests were applied.
+
+This module declares the options, validates them and prints the report. `CheckRun` reads the input
+and does the work. Each reported problem is a *finding*, and a *baseline* is a file of findings that
+the user has accepted. Most imports are inside functions, so that `--help` and shell completion
+start quickly.
+"""
 
 import enum
 import functools
@@ -43,12 +49,25 @@ if TYPE_CHECKING:
     from kschedx.findings.settings import CheckSettings
     from kschedx.output.reports.check import CheckReport
 
-_NODES: Final = 3
-_OF_THIS_INPUT: Final = (
-    *("--base", "--write-baseline", "--stdin-filename", "--output", "-o"),
-    *("--base-ref", "--values", "--set", "--release", "--destination", "--exclude"),
+_DEFAULT_NODE_COUNT: Final = 3
+"""The default number of nodes in the cluster that --no-cluster assumes."""
+_INPUT_SPECIFIC_OPTIONS: Final = (
+    "--base",
+    "--write-baseline",
+    "--stdin-filename",
+    "--output",
+    "-o",
+    "--base-ref",
+    "--values",
+    "--set",
+    "--release",
+    "--destination",
+    "--exclude",
 )
-"""The options that a suggested check of other manifests does not repeat."""
+"""The options that are left out when the report suggests a check of other manifests.
+
+It does so for a Helm chart that must be rendered first, for example.
+"""
 _finding_option = functools.partial(typer.Option, rich_help_panel="Finding options")
 
 
@@ -211,7 +230,8 @@ def check(
             metavar="N",
             min=1,
             max=1000,
-            help=f"With --no-cluster: the number of nodes, up to 1000. Default: {_NODES}.",
+            help="With --no-cluster: the number of nodes, up to 1000. "
+            f"Default: {_DEFAULT_NODE_COUNT}.",
             show_default=False,
         ),
     ] = None,
@@ -260,15 +280,15 @@ def check(
     asking.refuse({"-f": sources.filenames, "--no-cluster": no_cluster})
     if nodes is not None and not no_cluster:
         raise UsageError("options-contradict", "--nodes can be used only with --no-cluster")
-    later = (*(sources.filenames or ()), *(sources.with_files or ()))
-    refuse_stdin_twice([*paths, *(base or ()), *later])
+    cluster_files = (*(sources.filenames or ()), *(sources.with_files or ()))
+    refuse_stdin_twice([*paths, *(base or ()), *cluster_files])
     if base and rendering.base_ref is not None:
         raise UsageError("options-contradict", "--base cannot be used with --base-ref")
     if rendering.diff and write_baseline is not None:
         raise UsageError("options-contradict", "--diff cannot be used with --write-baseline")
     from kschedx.cli.check_run import CheckRun
 
-    settings = _settings(config, ignored=no_config).with_options(
+    settings = _read_settings(config, ignored=no_config).with_options(
         severity or (),
         disable or (),
         fail_on or (),
@@ -276,7 +296,7 @@ def check(
         node_loss=node_loss,
     )
     settings = settings.excluding(exclude or ()).accepting(accept or ())
-    options = options_for_other_input(paths, _OF_THIS_INPUT)
+    repeated_options = options_for_other_input(paths, _INPUT_SPECIFIC_OPTIONS)
     run = CheckRun(
         paths,
         sources,
@@ -284,7 +304,7 @@ def check(
         autoscaler,
         settings,
         accepted=_read_baseline(settings.baseline) if write_baseline is None else [],
-        assumed_nodes=(nodes or _NODES) if no_cluster else 0,
+        assumed_nodes=(nodes or _DEFAULT_NODE_COUNT) if no_cluster else 0,
         guesses_nodes=no_cluster and nodes is None,
         namespace=namespace,
         base=base or (),
@@ -293,7 +313,7 @@ def check(
         allow_empty=allow_empty,
         skips_others=skip_other_files,
         stdin_as=stdin_filename,
-        options=options,
+        options=repeated_options,
         asking=asking,
     )
     try:
@@ -303,10 +323,11 @@ def check(
         raise
     if write_baseline is not None:
         report = _write_baseline(report, write_baseline)
-    report = _with_options(report, options)
+    report = _add_options_to_commands(report, repeated_options)
     report = add_cluster_options(report, sources)
+    # With --diff, stdout must have only the patch, so that it can be piped to `git apply`.
     with redirect_stdout(sys.stderr if rendering.diff else sys.stdout):
-        if (text := _for_ci(report, output, run.source)) is not None:
+        if (text := _render_for_ci(report, output, run.source)) is not None:
             sys.stdout.write(text)
         else:
             from kschedx.output.render.text.check import render_check
@@ -328,20 +349,26 @@ def check(
     return EXIT_FINDING if report.failed else 0
 
 
-def _with_options(report: "CheckReport", options: Sequence[str]) -> "CheckReport":
-    """Add the user's options to the commands that check rendered manifests."""
+def _add_options_to_commands(report: "CheckReport", options: Sequence[str]) -> "CheckReport":
+    """Append the user's options to each suggested command that renders and checks manifests."""
     from kschedx.base.record import replace
 
-    findings = (
-        replace(finding, command=f"{finding.command} {shlex.join(options)}")
-        if finding.command
-        else finding
-        for finding in report.findings
-    )
-    return replace(report, findings=tuple(findings)) if options else report
+    if not options:
+        return report
+    findings = []
+    for finding in report.findings:
+        if finding.command:
+            findings.append(replace(finding, command=f"{finding.command} {shlex.join(options)}"))
+        else:
+            findings.append(finding)
+    return replace(report, findings=tuple(findings))
 
 
-def _settings(path: str | None, *, ignored: bool) -> "CheckSettings":
+def _read_settings(path: str | None, *, ignored: bool) -> "CheckSettings":
+    """Read the settings file. `path` is the value of --config, and `ignored` is --no-config.
+
+    Return the default settings if there is no file to read.
+    """
     from kschedx.base.record import replace
     from kschedx.findings.settings import FILE, CheckSettings, settings_from
     from kschedx.model.snapshot.files.yaml_values import read_value
@@ -355,6 +382,7 @@ def _settings(path: str | None, *, ignored: bool) -> "CheckSettings":
     settings = settings_from(read_value(path), path)
     if settings.baseline is None:
         return settings
+    # A path in the settings file is relative to that file.
     return replace(settings, baseline=str(Path(path).parent / settings.baseline))
 
 
@@ -386,22 +414,25 @@ def _write_baseline(report: "CheckReport", path: str) -> "CheckReport":
     return replace(report, findings=(), accepted=report.accepted + len(report.findings))
 
 
-def _from_repository_root(report: "CheckReport") -> "CheckReport":
-    """Let the paths of the findings begin at the root of their git repository, as GitHub's do."""
+def _with_repository_paths(report: "CheckReport") -> "CheckReport":
+    """Make the findings' paths relative to the root of their git repository, as GitHub expects."""
     from kschedx.base.record import replace
     from kschedx.model.snapshot.files.sources import path_in_repository
 
-    def moved(finding: "Finding") -> "Finding":
-        if (place := finding.points_at) is None:
+    def with_repository_path(finding: "Finding") -> "Finding":
+        place = finding.points_at
+        if place is None:
             return finding
         place = replace(place, file=path_in_repository(place.file))
-        field = finding.field and replace(finding.field, place=place)
-        return replace(finding, field=field) if field else replace(finding, place=place)
+        # A finding points at the faulty field if it has one, and else at the whole object.
+        if finding.field:
+            return replace(finding, field=replace(finding.field, place=place))
+        return replace(finding, place=place)
 
-    return replace(report, findings=tuple(map(moved, report.findings)))
+    return replace(report, findings=tuple(map(with_repository_path, report.findings)))
 
 
-def _for_ci(report: "CheckReport", output: CheckFormat, source: str) -> str | None:
+def _render_for_ci(report: "CheckReport", output: CheckFormat, source: str) -> str | None:
     """Render the report for a CI server. Return None for the formats that all commands have."""
     from kschedx.output.reports.printable import printable_report
 
@@ -409,7 +440,7 @@ def _for_ci(report: "CheckReport", output: CheckFormat, source: str) -> str | No
         case CheckFormat.SARIF:
             from kschedx.output.render.sarif import render_sarif
 
-            return render_sarif(printable_report(_from_repository_root(report)), __version__)
+            return render_sarif(printable_report(_with_repository_paths(report)), __version__)
         case CheckFormat.JUNIT:
             from kschedx.output.render.junit import render_junit
 
@@ -417,7 +448,7 @@ def _for_ci(report: "CheckReport", output: CheckFormat, source: str) -> str | No
         case CheckFormat.GITHUB:
             from kschedx.output.render.github import render_github
 
-            return render_github(printable_report(_from_repository_root(report)))
+            return render_github(printable_report(_with_repository_paths(report)))
         case CheckFormat.MARKDOWN:
             from kschedx.output.render.markdown import render_markdown
 

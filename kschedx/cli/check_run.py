@@ -1,4 +1,10 @@
-"""Reads the manifests and the cluster of `kschedx check`, and gets the answer."""
+"""Reads the manifests and the cluster for `kschedx check`, and runs the check.
+
+Plain manifests are checked directly. Input with kustomizations, Helm charts or objects of Flux or
+Argo CD is treated as a *repository*: it is rendered first, and may describe several clusters, which
+are checked separately. With --no-cluster, an *assumed* cluster stands in for a real one. The *base*
+is the version of the manifests that was applied last.
+"""
 
 import os
 import sys
@@ -30,6 +36,7 @@ from kschedx.model.ecosystem.repository_tools import DEPENDENCY_FOLDERS
 from kschedx.model.snapshot.files.manifests import Manifests, manifest_documents, manifests_of
 from kschedx.model.snapshot.files.sources import STDIN_NAME, Document, documents
 from kschedx.model.snapshot.files.unrendered import (
+    Unrendered,
     hidden_manifest_folders,
     marker_files,
     needs_rendering,
@@ -42,6 +49,7 @@ if TYPE_CHECKING:
     from kschedx.answers.repository_patch import RepositoryPatch
 
 _MAX_REASONS: Final = 3
+"""The most skipped objects or files whose reasons an error message lists."""
 
 
 class CheckRun(Record, dict=True):
@@ -53,71 +61,100 @@ class CheckRun(Record, dict=True):
     autoscaler: AutoscalerOptions
     settings: CheckSettings
     accepted: Sequence[Finding]
+    """The findings in the baseline file, which are not reported again."""
     assumed_nodes: int
     """The number of nodes with --no-cluster; 0 if a cluster is read."""
     guesses_nodes: bool
-    """Whether that number is the default, and not the user's."""
+    """Whether `assumed_nodes` is only the default, because the user gave no --nodes."""
     namespace: str | None
     base: Sequence[str]
+    """The paths given with --base."""
     prune: bool | None
     server_side: bool | None
     allow_empty: bool
     skips_others: bool
+    """Whether --skip-other-files is set."""
     stdin_as: str | None
+    """The value of --stdin-filename."""
     options: Sequence[str]
-    """The options that a suggested command repeats."""
+    """The user's options, to be repeated in the commands that an error or a finding suggests."""
     asking: AskingOptions
+    """What the live cluster may be asked: the options --dry-run=server and --read-keys."""
 
     @property
     def snapshot(self) -> Snapshot | None:
-        return None if self.assumed_nodes else self._cluster[0]
+        """The cluster that was read; None with --no-cluster."""
+        if self.assumed_nodes:
+            return None
+        snapshot, _ = self._cluster
+        return snapshot
 
     @property
     def source(self) -> str:
-        return "" if self.assumed_nodes else self._cluster[1].source
+        """The context or the files that the cluster was read from; empty with --no-cluster."""
+        return "" if self.assumed_nodes else self._setup.source
+
+    @property
+    def _setup(self) -> Setup:
+        _, setup = self._cluster
+        return setup
 
     def answer(self, rendering: RenderingOptions) -> "tuple[CheckReport, RepositoryPatch | None]":
-        """Return the report, and with --diff the patch."""
+        """Return the report, and the patch that has the fixes. The patch is None without --diff."""
         try:
-            report, patch = self._answer(rendering)
+            report, patch = self._read_and_check(rendering)
         except KschedxError as error:
             if error.code in ("empty-folder", "nothing-to-check") and self._hidden_folders:
                 names = join_names(self._hidden_folders)
                 error.hint = printable(f"a hidden folder is read only if you name it: {names}")
             raise
-        # With a base, each changed file of a hidden folder is a finding.
+        # Tell the user which folders were passed over. With --base-ref, hidden folders need no such
+        # note, because each of their changed files is a finding.
         hidden = self._hidden_folders if rendering.base_ref is None else []
-        if names := join_names(sorted({*self._dependencies, *hidden})):
+        if names := join_names(sorted({*self._skipped_dependency_folders, *hidden})):
             note = printable(f"the files in {names} are checked only if named or included")
             report = replace(report, limits=(*report.limits, note), notes=(*report.notes, note))
         return replace(report, excluded=self.settings.exclusions.patterns), patch
 
-    def _answer(self, rendering: RenderingOptions) -> "tuple[CheckReport, RepositoryPatch | None]":
-        later = (*(self.sources.filenames or ()), *(self.sources.with_files or ()))
+    def _read_and_check(
+        self, rendering: RenderingOptions
+    ) -> "tuple[CheckReport, RepositoryPatch | None]":
+        cluster_files = (*(self.sources.filenames or ()), *(self.sources.with_files or ()))
         limit = max_bytes(self.sources)
         base = None
-        with reading_bar([*self.paths, *self.base], self.display, later) as on_read:
+        with reading_bar([*self.paths, *self.base], self.display, cluster_files) as on_read:
             read_all = partial(
                 manifest_documents, max_bytes=limit, on_read=on_read, is_excluded=self._is_skipped
             )
-            found = list(read_all(self.paths, allow_empty=self.allow_empty))
-            manifests = None if self._is_repository(found, rendering) else self._plain(found)
-            if manifests is not None and self._is_for_several_clusters(manifests):
-                manifests = None
-            if manifests is not None:
-                manifests = manifests.with_stdin_as(self.stdin_as) if self.stdin_as else manifests
-                self._require_manifests([manifests])
+            files = list(read_all(self.paths, allow_empty=self.allow_empty))
+            manifests = self._parse_unless_repository(files, rendering)
             if self.base:
-                base = self._plain(list(read_all(self.base, is_excluded=self._is_excluded_in_base)))
+                base_files = list(read_all(self.base, is_excluded=self._is_excluded_in_base))
+                base = self._parse_manifests(base_files)
         change = ManifestChange(manifests or Manifests(), base, self.prune, self.server_side)
         if manifests is None:
             from kschedx.model.repository.programs import stopped_by_signals
 
+            # Rendering starts programs such as helm, which must not outlive kschedx.
             with stopped_by_signals():
-                return self._repository_answer(found, change, rendering)
+                return self._check_repository(files, change, rendering)
         cluster = self._cluster_for(change)
         with self._progress("checking"):
             return self._check(change, cluster), None
+
+    def _parse_unless_repository(
+        self, files: Sequence[Document], rendering: RenderingOptions
+    ) -> Manifests | None:
+        """Return the plain manifests in the files; None if they must be checked as a repository."""
+        if self._is_repository(files, rendering):
+            return None
+        manifests = self._parse_manifests(files)
+        if self._is_for_several_clusters(manifests):
+            return None
+        if self.stdin_as:
+            manifests = manifests.with_stdin_as(self.stdin_as)
+        self._require_manifests([manifests])
+        return manifests
 
     def _progress(self, doing: str) -> AbstractContextManager[OnProgress]:
         return progress_bar(sys.stderr, doing, quiet=self.display.quiet, in_logs=True)
@@ -126,55 +163,77 @@ class CheckRun(Record, dict=True):
         return self.settings.exclusions.covers(path)
 
     @cached_property
-    def _dependencies(self) -> set[str]:
-        """The folders of package managers that were passed over so far."""
+    def _skipped_dependency_folders(self) -> set[str]:
+        """The folders such as node_modules that were passed over. `_is_skipped` fills this set."""
         return set()
 
     @cached_property
     def _hidden_folders(self) -> list[str]:
-        """The hidden folders with workloads of which the user has named nothing."""
-        named = [Path(path).absolute() for path in self.paths]
-        return [
-            folder
-            for path in self.paths
-            for folder in hidden_manifest_folders(path, self._is_excluded)
-            if not any(each.is_relative_to(Path(folder).absolute()) for each in named)
-        ]
+        """The hidden folders that have workloads, unless the user has named a path in them."""
+        named_paths = [Path(path).absolute() for path in self.paths]
+        folders = []
+        for path in self.paths:
+            for folder in hidden_manifest_folders(path, self._is_excluded):
+                absolute_folder = Path(folder).absolute()
+                if not any(named.is_relative_to(absolute_folder) for named in named_paths):
+                    folders.append(folder)
+        return folders
 
     def _is_skipped(self, path: Path) -> bool:
-        is_excluded = self._is_excluded(path)
-        if is_dependency := path.name in DEPENDENCY_FOLDERS and not is_excluded:
-            self._dependencies.update({str(path)}.difference(map(os.path.normpath, self.paths)))
-        return is_excluded or is_dependency
+        """Return whether to skip a file or folder, and record a package manager's folder."""
+        if self._is_excluded(path):
+            return True
+        if path.name not in DEPENDENCY_FOLDERS:
+            return False
+        is_named_by_user = str(path) in map(os.path.normpath, self.paths)
+        if not is_named_by_user:
+            self._skipped_dependency_folders.add(str(path))
+        return True
 
     def _is_excluded_in_base(self, path: Path) -> bool:
-        """Return whether the file or its counterpart is excluded, which is then not deleted."""
-        inner = [path.relative_to(base) for base in self.base if path.is_relative_to(base)]
-        counterparts = (Path(own, each) for own in self.paths for each in inner)
+        """Return whether to skip a path below --base.
+
+        It is also skipped if its counterpart among the new manifests is excluded. Its objects would
+        otherwise be only in the base, and would count as deleted.
+        """
+        relative_paths = [path.relative_to(base) for base in self.base if path.is_relative_to(base)]
+        counterparts = (Path(root, relative) for root in self.paths for relative in relative_paths)
         return path.name in DEPENDENCY_FOLDERS or any(map(self._is_excluded, (path, *counterparts)))
 
-    def _is_repository(self, found: Sequence[Document], rendering: RenderingOptions) -> bool:
+    def _is_repository(self, files: Sequence[Document], rendering: RenderingOptions) -> bool:
+        """Return whether the input has to be rendered before it can be checked."""
         if rendering.needs_repository:
             return True
-        # A pre-commit hook names single files, and skips those that are not plain manifests.
-        own = (d for d in found if d.name != STDIN_NAME and (d.discovered or not self.skips_others))
         if RULE_OF_TOPIC[RiskTopic.NOT_RENDERED].code in self.settings.disabled:
             return False
-        marked = (path for folder in self.paths for path in marker_files(folder, lambda _: False))
-        return any(map(needs_rendering, own)) or not all(map(self._is_excluded, marked))
+        for file in files:
+            # A pre-commit hook names single files, and skips those that are not plain manifests.
+            may_be_skipped = self.skips_others and not file.discovered
+            if file.name != STDIN_NAME and not may_be_skipped and needs_rendering(file):
+                return True
+        # A marker file, such as Chart.yaml or kustomization.yaml, may also be in a hidden folder.
+        markers = (path for folder in self.paths for path in marker_files(folder, lambda _: False))
+        return not all(map(self._is_excluded, markers))
 
     def _is_for_several_clusters(self, manifests: Manifests) -> bool:
-        """Return whether plain folders are to be checked separately, as a repository's are."""
+        """Return whether plain folders are to be checked separately, as in a repository.
+
+        Two folders that define the same object differently are taken for two environments.
+        """
         return manifests.has_rival_folders and bool(self.assumed_nodes) and not self.base
 
-    def _plain(self, found: Sequence[Document]) -> Manifests:
+    def _parse_manifests(self, files: Sequence[Document]) -> Manifests:
         return manifests_of(
-            found, self._namespace, skip_others=self.skips_others, keeps_malformed=True
+            files, self._namespace, skip_others=self.skips_others, keeps_malformed=True
         )
 
-    def _repository_answer(
-        self, found: Sequence[Document], given: ManifestChange, rendering: RenderingOptions
+    def _check_repository(
+        self, files: Sequence[Document], given: ManifestChange, rendering: RenderingOptions
     ) -> "tuple[CheckReport, RepositoryPatch | None]":
+        """Render the repository, check each of its clusters, and merge the reports.
+
+        `given` holds the options of the change, such as --prune, and the manifests from --base.
+        """
         from kschedx.answers.check_repository import RenderedRepository, RepositoryQuestion
         from kschedx.model.repository.repository import Repository, RepositoryOptions
 
@@ -188,9 +247,9 @@ class CheckRun(Record, dict=True):
             self.settings.exclusions,
         )
         question = RepositoryQuestion(
-            Repository(self.paths, found, options),
+            Repository(self.paths, files, options),
             self._namespace,
-            stated_release(self.sources) if self.assumed_nodes else self._cluster[1].server,
+            stated_release(self.sources) if self.assumed_nodes else self._setup.server,
             as_one=bool(self.base) or not self.assumed_nodes,
             given=given,
             destination=rendering.destination,
@@ -205,9 +264,9 @@ class CheckRun(Record, dict=True):
             reports: list[CheckReport] = []
             for cluster, change in zip(rendered.clusters, rendered.changes, strict=True):
                 on_progress("clusters", len(reports), len(rendered.changes))
-                is_idle = partial(rendered.is_undeployed, cluster)
+                is_undeployed = partial(rendered.is_undeployed, cluster)
                 reports.append(
-                    with_warnings(self._check(change), self.settings, is_idle, UNDEPLOYED)
+                    with_warnings(self._check(change), self.settings, is_undeployed, UNDEPLOYED)
                 )
             report = rendered.report(reports)
             if not rendering.diff:
@@ -223,6 +282,11 @@ class CheckRun(Record, dict=True):
         *,
         asks: bool = True,
     ) -> CheckReport:
+        """Check one change. `cluster` is the cluster to use, if the caller already has it.
+
+        If `asks` is false, the live cluster is not asked about the change, whatever the options
+        say.
+        """
         snapshot, setup = cluster or self._cluster_for(change, quiet=True)
         if asks and self.asking != AskingOptions():
             from kschedx.answers.written_objects import writes_of_manifests
@@ -247,10 +311,15 @@ class CheckRun(Record, dict=True):
 
     @property
     def _namespace(self) -> str:
-        return self.namespace or (not self.assumed_nodes and self._live.namespace) or "default"
+        """The namespace for objects that state none: that of -n or of the context, or "default"."""
+        if self.namespace:
+            return self.namespace
+        context_namespace = None if self.assumed_nodes else self._live.namespace
+        return context_namespace or "default"
 
     @cached_property
     def _cluster(self) -> tuple[Snapshot, Setup]:
+        """The real cluster, read live or from the files given with -f."""
         return read(
             self.sources,
             self.display,
@@ -263,6 +332,10 @@ class CheckRun(Record, dict=True):
     def _cluster_for(
         self, change: ManifestChange, nodes: int = 0, *, quiet: bool = False
     ) -> tuple[Snapshot, Setup]:
+        """Return the real cluster, or with --no-cluster one that has all that `change` asks for.
+
+        `nodes` overrides the number of nodes in that assumed cluster.
+        """
         if not self.assumed_nodes:
             return self._cluster
         display = self.display._replace(quiet=True, verbose=False) if quiet else self.display
@@ -274,44 +347,72 @@ class CheckRun(Record, dict=True):
     def _require_manifests(self, inputs: Sequence[Manifests]) -> None:
         """Raise KschedxError if there is nothing to check, so that a mistyped path does not pass.
 
-        --allow-empty accepts that, unless a folder is not rendered.
+        --allow-empty accepts empty input, unless the reason is that a folder was not rendered.
         """
         if not all(manifests.nothing_to_check for manifests in inputs):
             return
-        if unrendered := [item for manifests in inputs for item in manifests.unrendered]:
-            first, *others = unrendered
-            problem = f"{first.folder} is a {first.tool}, which must be rendered first"
-            command = check_output_of(first.arguments, self.options)
-            hint = f"for example: {command}" if others else command
-            if first.why:
-                problem = f"{first.tool} {first.folder} is not rendered: {first.why}"
-                problem = problem if first.arguments else f"{first.source}: {problem}"
-                problem += f" ({len(others)} more failed too)" if others else ""
-            elif others:
-                problem = f"{join_names([i.folder for i in unrendered])} must be rendered first"
-            hint = printable(hint) if first.arguments else first.hint
-            raise KschedxError("not-rendered", printable(problem), hint=hint or None)
+        unrendered = [item for manifests in inputs for item in manifests.unrendered]
+        if unrendered:
+            raise self._error_for_unrendered(unrendered)
         if not self.allow_empty:
-            notes, hint = self._why_empty(inputs)
+            notes, hint = self._explain_empty_input(inputs)
             problem = f"{join_names(self.paths)}: no workload to check{notes}"
             raise KschedxError("nothing-to-check", printable(problem), hint=printable(hint))
 
-    def _why_empty(self, inputs: Sequence[Manifests]) -> tuple[str, str]:
-        """Return what was left out in parentheses, and a hint."""
-        custom = [item for each in inputs for item in each.custom if item.makes_pods]
-        notes = "".join(dict.fromkeys(f" ({note})" for each in inputs for note in each.skipped))
+    def _error_for_unrendered(self, unrendered: Sequence[Unrendered]) -> KschedxError:
+        """Return the error for input that has only unrendered charts or kustomizations."""
+        first, *others = unrendered
+        if first.why:  # Rendering was tried, and has failed.
+            problem = f"{first.tool} {first.folder} is not rendered: {first.why}"
+            if not first.arguments:
+                problem = f"{first.source}: {problem}"
+            if others:
+                problem += f" ({len(others)} more failed too)"
+        elif others:
+            problem = f"{join_names([item.folder for item in unrendered])} must be rendered first"
+        else:
+            problem = f"{first.folder} is a {first.tool}, which must be rendered first"
+
+        hint = first.hint
+        if first.arguments:  # This is a command with which the user can render it.
+            command = check_output_of(first.arguments, self.options)
+            hint = printable(f"for example: {command}" if others else command)
+        return KschedxError("not-rendered", printable(problem), hint=hint or None)
+
+    def _explain_empty_input(self, inputs: Sequence[Manifests]) -> tuple[str, str]:
+        """Return (notes, hint) for the error that the input has no workload.
+
+        The notes say in parentheses what was left out. Each case below overrides the earlier ones.
+        """
+        skipped = (f" ({note})" for manifests in inputs for note in manifests.skipped)
+        notes = "".join(dict.fromkeys(skipped))
         hint = "--allow-empty accepts manifests without workloads"
+
+        # The input may have custom resources that make pods in a way that kschedx does not know.
+        custom = [item for manifests in inputs for item in manifests.custom if item.makes_pods]
         if custom:
             notes = f" (not checked: {join_names(list(map(str, custom)))})"
-        documents = (item for each in inputs for item in each.documents.values())
-        refusals = (not_served(each.api_version, each.kind, Release()) for each in documents)
-        if meant := next((each for each in refusals if each and each.remedy), None):
-            notes = f" ({meant.why})"
-            hint = meant.remedy.action if meant.remedy else ""
-        if unread := [item for each in inputs for item in each.unread]:
-            notes = f" ({'; '.join(dict.fromkeys(item.why for item in unread[:_MAX_REASONS]))})"
+
+        # A workload may have a misspelt or outdated apiVersion or kind.
+        objects = (item for manifests in inputs for item in manifests.documents.values())
+        for manifest in objects:
+            refusal = not_served(manifest.api_version, manifest.kind, Release())
+            if refusal and refusal.remedy:
+                notes = f" ({refusal.why})"
+                hint = refusal.remedy.action
+                break
+
+        # Objects or files may have been skipped although they may create pods.
+        unread = [item for manifests in inputs for item in manifests.unread]
+        if unread:
+            reasons = dict.fromkeys(item.why for item in unread[:_MAX_REASONS])
+            notes = f" ({'; '.join(reasons)})"
             hint = f"--allow-empty lists what is not checked, such as {unread[0].source}"
-        renderers = (*(item.renderer for item in custom), *(item.arguments for item in unread))
-        if renderer := next(filter(None, renderers), None):
-            hint = f"render it first: {check_output_of(renderer, self.options)}"
+
+        render_commands = (
+            *(item.renderer for item in custom),
+            *(item.arguments for item in unread),
+        )
+        if render_command := next(filter(None, render_commands), None):
+            hint = f"render it first: {check_output_of(render_command, self.options)}"
         return notes, hint

@@ -1,6 +1,7 @@
 """Shell completion of names, read from the files given with -f or from the live cluster.
 
-If reading fails or takes too long, no names are offered.
+typer calls the `complete_*` functions when the user presses Tab. `incomplete` is the part of the
+word that was typed so far. If reading fails or takes too long, no names are offered.
 """
 
 import threading
@@ -20,7 +21,7 @@ if TYPE_CHECKING:
     from kschedx.model.snapshot.live.lister import Names
 
 TIMEOUT_SECONDS: Final = 2.0
-_PLAIN: Final = lazy_compile(r"[A-Za-z0-9_][A-Za-z0-9@%+=:,._-]*")
+_SAFE_WORD: Final = lazy_compile(r"[A-Za-z0-9_][A-Za-z0-9@%+=:,._-]*")
 """Pattern for words that are safe to offer as shell completions.
 
 It matches every valid Kubernetes name. It does not match command-line options, or text that a shell
@@ -38,20 +39,25 @@ def complete_target(context: typer.Context, incomplete: str) -> list[str]:
     from kschedx.model.snapshot.kinds import find_kind
 
     word, slash, _ = incomplete.partition("/")
-    if slash and find_kind(word):  # a namespace can have the name of a kind
+    if slash and find_kind(word):
+        # Fall back to NAMESPACE/POD, because a namespace can have the name of a kind.
         return complete_workload(context, incomplete) or complete_pod(context, incomplete)
-    workloads = _workload_kinds(incomplete, "cronjob") if incomplete else []
-    pending = _matching_names(context, _names(context, Pod, pending=True), incomplete)
-    # Most clusters have no operator, so "prometheus/" must not get in the way of "prod/".
-    found = workloads + (pending or complete_pod(context, incomplete))
-    return found or (_operated_kinds(incomplete) if incomplete else [])
+    kind_prefixes = _complete_workload_kinds(incomplete, "cronjob") if incomplete else []
+    pending = _complete_namespaced_names(
+        context, _read_object_names(context, Pod, pending=True), incomplete
+    )
+    matches = kind_prefixes + (pending or complete_pod(context, incomplete))
+    if matches or not incomplete:
+        return matches
+    # Operators' kinds come last, so that "prometheus/" does not get in the way of "prod/".
+    return _complete_operator_kinds(incomplete)
 
 
 def complete_pod(context: typer.Context, incomplete: str) -> list[str]:
     """Complete POD or NAMESPACE/POD."""
     from kschedx.model.api.pod import Pod
 
-    return _matching_names(context, _names(context, Pod), incomplete)
+    return _complete_namespaced_names(context, _read_object_names(context, Pod), incomplete)
 
 
 def complete_workload(context: typer.Context, incomplete: str) -> list[str]:
@@ -61,49 +67,60 @@ def complete_workload(context: typer.Context, incomplete: str) -> list[str]:
     word, slash, name = incomplete.partition("/")
     kind = find_kind(word) if slash else None
     if kind is None:
-        return _workload_kinds(incomplete) + _operated_kinds(incomplete)
-    # "pg" is short for Volcano's PodGroup, and for Zalando's postgresql.
+        return _complete_workload_kinds(incomplete) + _complete_operator_kinds(incomplete)
+    # A short name can stand for two kinds: "pg" is Volcano's PodGroup and Zalando's postgresql.
     kinds = (kind, *(other for other in OPERATED if word in other.short and other is not kind))
-    names = [candidate for each in kinds for candidate in _names(context, each.type)]
-    return [f"{word}/{match}" for match in _matching_names(context, names, name)]
+    names = [
+        candidate
+        for matching_kind in kinds
+        for candidate in _read_object_names(context, matching_kind.type)
+    ]
+    return [f"{word}/{match}" for match in _complete_namespaced_names(context, names, name)]
 
 
-def _workload_kinds(incomplete: str, *more: str) -> list[str]:
+def _complete_workload_kinds(incomplete: str, *extra_kinds: str) -> list[str]:
     """Return the workload prefixes, such as "deploy/", that start with the typed text."""
     from kschedx.model.snapshot.kinds import WORKLOAD_WORDS
 
-    return [f"{word}/" for word in (*WORKLOAD_WORDS, *more) if word.startswith(incomplete)]
+    return [f"{word}/" for word in (*WORKLOAD_WORDS, *extra_kinds) if word.startswith(incomplete)]
 
 
-def _operated_kinds(incomplete: str) -> list[str]:
+def _complete_operator_kinds(incomplete: str) -> list[str]:
     """Return the prefixes of operators' resources, such as "kafka/", that match the typed text."""
     from kschedx.model.snapshot.kinds import OPERATED
 
-    return _matching((f"{kind.kind.lower()}/" for kind in OPERATED if kind.listed), incomplete)
+    return _filter_completions(
+        (f"{kind.kind.lower()}/" for kind in OPERATED if kind.listed), incomplete
+    )
 
 
 def complete_node(context: typer.Context, incomplete: str) -> list[str]:
     """Complete the name of a node."""
     from kschedx.model.api.node import Node
 
-    return _matching((name for _, name in _names(context, Node)), incomplete)
+    return _filter_completions((name for _, name in _read_object_names(context, Node)), incomplete)
 
 
 def complete_tried(context: typer.Context, incomplete: str) -> list[str]:
-    """Complete the command that `try` reads: kubectl, its verb, and then a node or a workload."""
+    """Complete the command after `kschedx try`: "kubectl", its verb, then a node or a workload."""
     from kschedx.changes.deploy.kubectl.flags import VERBS
 
     typed = list(context.params.get("words") or ())
     if not typed:
-        return _matching(["kubectl"], incomplete)
-    verbs = [verb.split() for verb in VERBS]
-    following = [
-        v[len(typed) - 1] for v in verbs if v[len(typed) - 1 :] and v[: len(typed) - 1] == typed[1:]
-    ]
-    if following:
-        return _matching(following, incomplete)
-    is_for_nodes = {"cordon", "uncordon", "drain", "node", "nodes"}.intersection(typed)
-    return (complete_node if is_for_nodes else complete_workload)(context, incomplete)
+        return _filter_completions(["kubectl"], incomplete)
+    # A verb can have several words, such as "rollout restart". Offer its next one.
+    typed_verb = typed[1:]
+    position = len(typed_verb)
+    next_words = []
+    for verb in VERBS:
+        verb_words = verb.split()
+        if len(verb_words) > position and verb_words[:position] == typed_verb:
+            next_words.append(verb_words[position])
+    if next_words:
+        return _filter_completions(next_words, incomplete)
+    if {"cordon", "uncordon", "drain", "node", "nodes"}.intersection(typed):
+        return complete_node(context, incomplete)
+    return complete_workload(context, incomplete)
 
 
 def complete_namespace(context: typer.Context, incomplete: str) -> list[str]:
@@ -114,8 +131,10 @@ def complete_namespace(context: typer.Context, incomplete: str) -> list[str]:
     from kschedx.model.api.core import Namespace
     from kschedx.model.api.pod import Pod
 
-    namespaces = [name for _, name in _names(context, Namespace)]
-    return _matching(namespaces or [ns for ns, _ in _names(context, Pod)], incomplete)
+    namespaces = [name for _, name in _read_object_names(context, Namespace)]
+    return _filter_completions(
+        namespaces or [ns for ns, _ in _read_object_names(context, Pod)], incomplete
+    )
 
 
 def complete_context(context: typer.Context, incomplete: str) -> list[str]:
@@ -123,7 +142,7 @@ def complete_context(context: typer.Context, incomplete: str) -> list[str]:
     from kschedx.model.snapshot.live.access import ClusterOptions, context_names
 
     target = ClusterOptions(kubeconfig=context.params.get("kubeconfig"))
-    return _matching(with_timeout(lambda: context_names(target)), incomplete)
+    return _filter_completions(with_timeout(lambda: context_names(target)), incomplete)
 
 
 def complete_file(incomplete: str) -> list[str]:
@@ -131,29 +150,33 @@ def complete_file(incomplete: str) -> list[str]:
     from kschedx.model.snapshot.files.sources import EXAMPLE, example_names
 
     examples = [f"{EXAMPLE}{name}" for name in example_names()]
-    return _matching(examples, incomplete) + _paths(incomplete)
+    return _filter_completions(examples, incomplete) + _complete_paths(incomplete)
 
 
-def _paths(incomplete: str) -> list[str]:
-    """Return the files and folders that begin with this text. Folders end in a slash."""
-    folder, _, start = incomplete.rpartition("/")
-    place = Path(folder or ("/" if incomplete.startswith("/") else ".")).expanduser()
+def _complete_paths(incomplete: str) -> list[str]:
+    """Return the files and folders that begin with the typed text. Folders end in a slash."""
+    folder, _, name_start = incomplete.rpartition("/")
+    if not folder:
+        folder = "/" if incomplete.startswith("/") else "."
+    directory = Path(folder).expanduser()
     try:
-        inside = sorted(place.iterdir())
+        entries = sorted(directory.iterdir())
     except OSError:
         return []
-    prefix = incomplete.removesuffix(start)
-    return [
-        f"{prefix}{path.name}{'/' if path.is_dir() else ''}"
-        for path in inside
-        if path.name.startswith(start)
-        and (start or not path.name.startswith("."))
-        and _PLAIN.fullmatch(path.name)
-    ]
+    prefix = incomplete.removesuffix(name_start)
+    completions = []
+    for path in entries:
+        is_hidden = path.name.startswith(".") and not name_start
+        if path.name.startswith(name_start) and not is_hidden and _SAFE_WORD.fullmatch(path.name):
+            slash = "/" if path.is_dir() else ""
+            completions.append(f"{prefix}{path.name}{slash}")
+    return completions
 
 
-def _names(context: typer.Context, kind: "type[Object]", *, pending: bool = False) -> "Names":
-    """Return the names of all objects of a kind. With `pending`, return only Pending pods."""
+def _read_object_names(
+    context: typer.Context, kind: "type[Object]", *, pending: bool = False
+) -> "Names":
+    """Return (namespace, name) for all objects of a kind. With `pending`, only for Pending pods."""
     from kschedx.model.api.pod import Pod
     from kschedx.model.snapshot.files.load import read_files
     from kschedx.model.snapshot.kinds import BY_TYPE
@@ -170,12 +193,15 @@ def _names(context: typer.Context, kind: "type[Object]", *, pending: bool = Fals
         ]
 
     def names_in_cluster() -> "Names":
-        given = KubectlOptions(*(options[name] for name in KubectlOptions._fields))
-        named = options.get("context"), options.get("kubeconfig")
-        access = ClusterAccess(ClusterOptions(*named, overrides=overrides_of(given)))
+        kubectl_options = KubectlOptions(*(options[name] for name in KubectlOptions._fields))
+        overrides = overrides_of(kubectl_options)
+        access = ClusterAccess(
+            ClusterOptions(options.get("context"), options.get("kubeconfig"), overrides=overrides)
+        )
         read = partial(
             read_names, access.connect(), BY_TYPE[kind], TIMEOUT_SECONDS, pending=pending
         )
+        # The user may not be allowed to list all namespaces. Then try the current one.
         return read() or read(namespace=options.get("namespace") or access.target.namespace)
 
     return with_timeout(names_in_files if options.get("filenames") else names_in_cluster)
@@ -186,7 +212,7 @@ def with_timeout(work: Callable[[], Sequence[Any]]) -> Sequence[Any]:
     results: list[Sequence[Any]] = []
 
     def run() -> None:
-        with suppress(Exception):  # an error message would disturb the command line
+        with suppress(Exception):  # An error message would disturb the command line.
             results.append(work())
 
     worker = threading.Thread(target=run, daemon=True)
@@ -195,7 +221,9 @@ def with_timeout(work: Callable[[], Sequence[Any]]) -> Sequence[Any]:
     return results[0] if results else ()
 
 
-def _matching_names(context: typer.Context, names: "Names", incomplete: str) -> list[str]:
+def _complete_namespaced_names(
+    context: typer.Context, names: "Names", incomplete: str
+) -> list[str]:
     """Return the completions for the typed text from these (namespace, name) pairs.
 
     With -n, return plain names from that namespace. Otherwise return NAMESPACE/NAME, or plain names
@@ -203,29 +231,27 @@ def _matching_names(context: typer.Context, names: "Names", incomplete: str) -> 
     """
     namespace = context.params.get("namespace")
     if namespace:
-        return _matching((name for ns, name in names if ns == namespace), incomplete)
-    full = _matching((f"{ns}/{name}" for ns, name in names), incomplete)
-    return full or _matching((name for _, name in names), incomplete)
+        return _filter_completions((name for ns, name in names if ns == namespace), incomplete)
+    with_namespace = _filter_completions((f"{ns}/{name}" for ns, name in names), incomplete)
+    return with_namespace or _filter_completions((name for _, name in names), incomplete)
 
 
-def _matching(words: Iterable[str], incomplete: str) -> list[str]:
+def _filter_completions(words: Iterable[str], incomplete: str) -> list[str]:
     """Return the words that start with the typed text.
 
     Words with special shell characters are left out, because zsh would evaluate them.
     """
-    return sorted(
-        word
-        for word in set(words)
-        if word.startswith(incomplete)
-        and all(_PLAIN.fullmatch(part) for part in word.split("/") if part)
-    )
+    return sorted(word for word in set(words) if word.startswith(incomplete) and _is_safe(word))
+
+
+def _is_safe(word: str) -> bool:
+    return all(_SAFE_WORD.fullmatch(part) for part in word.split("/") if part)
 
 
 def completion_script(shell: str) -> str:
     """Return the completion script for "bash", "zsh" or "fish"."""
     package = Path(__file__).parents[1]
-    # An installed package has them inside, a checkout has them beside it.
-    folder = next(
-        f for f in (package / "completions", package.parent / "completions") if f.is_dir()
-    )
+    # The scripts are inside an installed package, but beside the package in a git checkout.
+    candidates = (package / "completions", package.parent / "completions")
+    folder = next(candidate for candidate in candidates if candidate.is_dir())
     return (folder / _SCRIPTS[shell]).read_text()

@@ -1,7 +1,8 @@
 """All changes that kschedx makes to the settings of Python's garbage collector.
 
-A snapshot has millions of objects, and none of them becomes garbage. Scanning them would waste
-time.
+A snapshot, the decoded objects of a cluster, can consist of millions of Python objects, and none of
+them becomes garbage while a command runs. Scanning them would waste time. So the collector is off
+while a snapshot is read, and skips the snapshot afterwards.
 """
 
 import gc
@@ -27,12 +28,15 @@ def resume_after_reading(snapshot: "Snapshot") -> None:
 
     The collector will skip all objects that already exist, including the snapshot.
     """
-    # A frozen cycle keeps the objects until the process ends: freeing them one by one takes long.
-    kept: list[object] = [snapshot]
-    kept.append(kept)
+    # Freeing the snapshot's objects one by one at the end of a command would take long. A list that
+    # contains itself is never freed by reference counting, and once frozen, not by the collector.
+    keep_alive: list[object] = [snapshot]
+    keep_alive.append(keep_alive)
     gc.freeze()
-    objects = sum(map(len, snapshot.objects.values()))
-    gc.set_threshold(max(_MIN_THRESHOLD, 10 * objects))  # the views of a cluster are no garbage
+    # Indexing the cluster allocates more objects for each pod and node, which are not garbage
+    # either. So collect less often in a larger cluster.
+    object_count = sum(map(len, snapshot.objects.values()))
+    gc.set_threshold(max(_MIN_THRESHOLD, 10 * object_count))
     gc.enable()
 
 

@@ -1,4 +1,9 @@
-"""What people type because kubectl takes it: each habit works, or gets a hint that does."""
+"""Handles what users type out of habit from kubectl, such as `kschedx describe pod api-7`.
+
+Such a command line is either rewritten so that it works, or refused with a hint that names the
+right command, here `kschedx why`. The hints also cover options such as `-o wide`, and `-f`, which
+names manifests in kubectl but a saved cluster in kschedx.
+"""
 
 import re
 import shlex
@@ -10,15 +15,15 @@ from kschedx.base.errors import KschedxError, UsageError
 from kschedx.cli.command_line import is_repeatable, options_for_other_input
 from kschedx.cli.kubectl_options import normalize_arguments
 
-_EXPLAINS: Final = "to see why pods are Pending, run"
+_WHY_HINT: Final = "to see why pods are Pending, run"
 _KUBECTL_COMMANDS: Final = {
     "drain": ("simulate-drain", "kschedx never drains a node, but it can simulate that"),
-    "describe": ("why", _EXPLAINS),
-    "explain": ("why", _EXPLAINS),
-    "get": ("why", _EXPLAINS),
+    "describe": ("why", _WHY_HINT),
+    "explain": ("why", _WHY_HINT),
+    "get": ("why", _WHY_HINT),
 }
-"""For each of kubectl's commands, the nearest one of kschedx and what to say about it."""
-_CHANGES: Final = {
+"""For a command of kubectl: the kschedx command that takes similar arguments, and the hint."""
+_SIMULATED_CHANGES: Final = {
     **dict.fromkeys(("apply", "create", "diff"), "check FILE"),
     **{
         verb: f"try kubectl {verb} ..."
@@ -29,11 +34,14 @@ _CHANGES: Final = {
     "scale": "simulate-upgrade deploy/NAME --replicas N",
     "set": "simulate-upgrade deploy/NAME --requests CONTAINER:cpu=AMOUNT",
 }
-"""For kubectl's commands whose arguments mean nothing here, the one that simulates them."""
-_WATCH: Final = ("-w", "--watch")
-_OUTPUT: Final = ("-o", "--output")
-_TEMPLATES: Final = ("name", "jsonpath", "custom-columns", "go-template", "template")
-"""kubectl's output formats that pick fields."""
+"""For a command of kubectl that changes the cluster: the kschedx command that simulates it.
+
+The user's arguments are not carried over into the suggestion.
+"""
+_WATCH_OPTIONS: Final = ("-w", "--watch")
+_OUTPUT_OPTIONS: Final = ("-o", "--output")
+_FIELD_FORMATS: Final = ("name", "jsonpath", "custom-columns", "go-template", "template")
+"""The values of kubectl's -o that select single fields."""
 
 
 def respell(arguments: Sequence[str], commands: Collection[str]) -> list[str]:
@@ -44,85 +52,112 @@ def respell(arguments: Sequence[str], commands: Collection[str]) -> list[str]:
     words = normalize_arguments(arguments, commands)
     if words and words[0] in commands:
         return list(_with_fix_number(words))
-    match normalize_arguments(arguments, ("version", "help", *_KUBECTL_COMMANDS, *_CHANGES)):
+    # There is no subcommand of kschedx. Look for one of kubectl, which may also follow options.
+    match normalize_arguments(
+        arguments, ("version", "help", *_KUBECTL_COMMANDS, *_SIMULATED_CHANGES)
+    ):
         case ["version", *_]:
             return ["--version"]
         case ["help", *rest]:
-            topic = rest[:1] if rest and not rest[0].startswith("-") else []
-            return [*(_KUBECTL_COMMANDS.get(word, (word,))[0] for word in topic), "--help"]
+            if not rest or rest[0].startswith("-"):
+                return ["--help"]
+            topic = rest[0]
+            if topic in _KUBECTL_COMMANDS:
+                topic, _ = _KUBECTL_COMMANDS[topic]
+            return [topic, "--help"]
         case [name, *rest] if name in _KUBECTL_COMMANDS:
             command, text = _KUBECTL_COMMANDS[name]
-            line = _command_line(command, _without_listing(rest) if command == "why" else rest)
+            line = _format_suggestion(
+                command, _to_why_arguments(rest) if command == "why" else rest
+            )
             raise UsageError("usage", f"No such command {name!r}", hint=f"{text}: {line}")
-        case [name, *_] if name in _CHANGES:
-            hint = f"kschedx changes nothing, but it can simulate that: kschedx {_CHANGES[name]}"
+        case [name, *_] if name in _SIMULATED_CHANGES:
+            command = _SIMULATED_CHANGES[name]
+            hint = f"kschedx changes nothing, but it can simulate that: kschedx {command}"
             raise UsageError("usage", f"No such command {name!r}", hint=hint)
     return words
 
 
 def _with_fix_number(words: Sequence[str]) -> Iterator[str]:
-    """Yield the words, with --fix 1 for a --fix that no value follows."""
+    """Yield the words, and insert the number 1 after a --fix that has no value."""
     for word, following in pairwise((*words, "--")):
         yield word
+        # The next word is not a value if it is an option, or a name such as "deploy/web".
         if word == "--fix" and re.match(r"-\D|.*/", following):
             yield "1"
 
 
-def _without_listing(words: Sequence[str]) -> list[str]:
-    """Drop what only a list of kubectl has: a kind without a name, a format, and --watch."""
+def _to_why_arguments(words: Sequence[str]) -> list[str]:
+    """Turn the arguments of `kubectl get` or `kubectl describe` into those for `kschedx why`.
+
+    This drops --watch, -o with its value, and a leading kind such as "pods" that no name follows.
+    """
     from kschedx.model.snapshot.kinds import find_kind
 
-    kept = [
-        word
-        for before, word in pairwise(("", *words))
-        if word not in _WATCH and before not in _OUTPUT and not word.startswith(_OUTPUT)
-    ]
+    kept = []
+    for previous, word in pairwise(("", *words)):
+        is_output_option = previous in _OUTPUT_OPTIONS or word.startswith(_OUTPUT_OPTIONS)
+        if word not in _WATCH_OPTIONS and not is_output_option:
+            kept.append(word)
     has_name = len(kept) > 1 and not kept[1].startswith("-")
-    return kept[1:] if kept and find_kind(kept[0]) and not has_name else kept
+    if kept and find_kind(kept[0]) and not has_name:
+        return kept[1:]
+    return kept
 
 
-def _command_line(command: str, words: Sequence[str]) -> str:
-    """Return a command to suggest. It has no arguments if one of them may be secret."""
+def _format_suggestion(command: str, words: Sequence[str]) -> str:
+    """Return a command to suggest. If a word may be secret, --help replaces all the words."""
     is_safe = all(word == "-" or is_repeatable(word) for word in words)
     return shlex.join(("kschedx", command, *(words if is_safe else ("--help",))))
 
 
 def option_hint(message: str, arguments: Sequence[str], options: Collection[str]) -> str:
-    """Return what to type instead of an option that typer's `message` refuses; else empty.
+    """Return what to type instead of an option that typer has refused; empty if nothing is known.
 
-    `options` are those that the command has.
+    `message` is typer's error message, `arguments` is the command line, and `options` are the names
+    of the options that the command has.
     """
-    refused = "".join(re.findall(r"(?<![\w-])--?[a-z][\w-]*", message)[:1])
-    stated = re.findall(r"(?:^| )(?:-o ?|--output[ =])([a-z-]+)", " ".join(arguments))
-    if refused in _WATCH:
+    first_option = re.search(r"(?<![\w-])--?[a-z][\w-]*", message)
+    refused = first_option[0] if first_option else ""
+    output_formats = re.findall(r"(?:^| )(?:-o ?|--output[ =])([a-z-]+)", " ".join(arguments))
+    if refused in _WATCH_OPTIONS:
         return "kschedx watch prints a line for each change among the Pending pods"
     if refused == "--fix" and "--fix" in options:
         return "--fix takes the number of a fix, such as --fix 2, and prints its commands"
     if refused == "--fix" and "--diff" in options:
         return "--diff prints the fixes as a patch for git apply"
-    if refused in _OUTPUT and "--output" in options and stated:
-        if stated[-1] == "wide":
+    if refused in _OUTPUT_OPTIONS and "--output" in options and output_formats:
+        output_format = output_formats[-1]
+        if output_format == "wide":
             return f"to see more, use {'--details' if '--details' in options else '-o yaml'}"
-        if stated[-1].startswith(_TEMPLATES):
-            pods = "jq -r '.explanations[].pods[] | .namespace + \"/\" + .name'"
-            return f"pick fields from the JSON: -o json | {pods if arguments[0] == 'why' else 'jq'}"
+        if output_format.startswith(_FIELD_FORMATS):
+            jq_command = "jq"
+            if arguments[0] == "why":
+                jq_command = "jq -r '.explanations[].pods[] | .namespace + \"/\" + .name'"
+            return f"pick fields from the JSON: -o json | {jq_command}"
     return ""
 
 
 def no_manifests(filenames: Sequence[str]) -> UsageError:
-    """Return the error for `check` without manifests, which kubectl would take after -f."""
+    """Return the error for `kschedx check` without manifests, with a corrected command as hint.
+
+    `filenames` are the values of -f. The user may have put the manifests there, as with kubectl. A
+    file with nodes is taken for a saved cluster, and any other file for a manifest.
+    """
     clusters = [name for name in filenames if _holds_nodes(name)]
     manifests = [name for name in filenames if name not in clusters]
-    options = [
-        *(word for name in clusters for word in ("-f", name)),
-        *(w for w in options_for_other_input((), ("-f", "--filename")) if not w.startswith("-f")),
-    ]
+    options: list[str] = []
+    for name in clusters:
+        options += ["-f", name]
+    other_options = options_for_other_input((), ("-f", "--filename"))
+    options += [word for word in other_options if not word.startswith("-f")]  # Also drop -fFILE.
     if not manifests:
         problem = "no manifests: name files, folders or - for standard input"
-        hint = _command_line("check", (".", *(options if clusters else ("--no-cluster",))))
+        suggested_options = options if clusters else ["--no-cluster"]
+        hint = _format_suggestion("check", (".", *suggested_options))
         return UsageError("no-manifests", problem, hint=hint)
     paths = [name if name == "-" or is_repeatable(name) else "FILE" for name in manifests]
-    hint = _command_line("check", (*paths, *options))
+    hint = _format_suggestion("check", (*paths, *options))
     if not clusters and {"--no-cluster", "--context", "--kubeconfig"}.isdisjoint(options):
         hint = f"{hint}  # add --no-cluster if you have no cluster"
     problem = "no manifests: -f names a saved cluster, so name the manifests without -f"
@@ -130,8 +165,12 @@ def no_manifests(filenames: Sequence[str]) -> UsageError:
 
 
 def check_hint(error: KschedxError, base: Sequence[str], filenames: Sequence[str]) -> str | None:
-    """Return the hint for an error of `check`, whose --base may be git's and whose -f Helm's."""
-    file = re.split("[:,]", error.message)[0]
+    """Return a better hint for an error of `check` if an option was misunderstood; else its own.
+
+    The user may have given a git revision to --base, or a file of Helm values to -f. `base` and
+    `filenames` are the values of these two options.
+    """
+    file = re.split("[:,]", error.message)[0]  # These messages begin with the file's name.
     if error.code == "no-such-file" and file in base:
         return "for a revision of git, use --base-ref"
     if error.code == "no-kind" and file in filenames:
@@ -143,7 +182,7 @@ def _holds_nodes(path: str) -> bool:
     from kschedx.model.api.node import Node
     from kschedx.model.snapshot.files.load import read_files
 
-    if not is_repeatable(path):  # a pipe can be read only once
+    if not is_repeatable(path):  # A pipe can be read only once.
         return False
     try:
         return bool(read_files([path]).all(Node))

@@ -1,12 +1,15 @@
 """kubectl's global options, and the spellings that kubectl accepts for them.
 
-As in kubectl, a command's help does not list all of these options.
+kschedx also runs as a kubectl plugin, so a line such as `kschedx -n=prod why -v=4` has to work.
+typer cannot parse that, so `normalize_arguments` rewrites it first. As in kubectl, a command's help
+does not list all of these options.
 
 Upstream: `kubectl options` (1.35).
 """
 
 import functools
 import re
+from collections import deque
 from collections.abc import Collection, Iterator, Sequence
 from typing import TYPE_CHECKING, Annotated, Final, NamedTuple
 
@@ -87,27 +90,44 @@ def overrides_of(options: KubectlOptions) -> "Overrides":
 
 
 _SWITCHES: Final = ("--insecure-skip-tls-verify", "--disable-compression", "--all-namespaces")
+"""Boolean options, which kubectl also accepts with a value, as in --all-namespaces=true."""
 _DRAIN_SWITCHES: Final = (
     "--ignore-daemonsets",
     "--delete-emptydir-data",
     "--force",
     "--disable-eviction",
 )
-_UNUSED_SWITCHES: Final = ("--match-server-version", "--warnings-as-errors")
-_UNUSED: Final = (
+"""The boolean options of `kubectl drain`, which may have such a value too."""
+_IGNORED_SWITCHES: Final = ("--match-server-version", "--warnings-as-errors")
+"""Boolean options that only concern kubectl itself. They are accepted and ignored."""
+_IGNORED_OPTIONS: Final = (
     "--cache-dir",
     "--log-flush-frequency",
     "--profile",
     "--profile-output",
     "--vmodule",
 )
-"""Options that only concern kubectl itself. They are accepted and ignored."""
-_WITHOUT_VALUE: Final = (*_SWITCHES, "-A", "-v", "--verbose", "-q", "--quiet", "--no-color")
+"""Options with a value that only concern kubectl itself. They are accepted and ignored."""
+_OPTIONS_WITHOUT_VALUE: Final = (*_SWITCHES, "-A", "-v", "--verbose", "-q", "--quiet", "--no-color")
+"""The options that may precede the subcommand, and are known to take no value."""
 _PROGRAMS: Final = ("kubectl", "k", "oc", "helm", "eksctl", "az", "gcloud")
-"""The words with which the command for `try` begins. The last three only get a hint."""
-_WITH_NAME: Final = ("-n", "--namespace", "--context", "--cluster", "--user", "--as", "--env", "-f")
-"""The options whose value may be one of those words."""
-_LEVEL: Final = lazy_compile(r"(?:-v=?|--v=)(\d+)")
+"""The programs with which the command after `kschedx try` may begin.
+
+The commands of eksctl, az and gcloud only get a hint.
+"""
+_OPTIONS_WITH_NAME: Final = (
+    "-n",
+    "--namespace",
+    "--context",
+    "--cluster",
+    "--user",
+    "--as",
+    "--env",
+    "-f",
+)
+"""The options whose value may happen to be one of the `_PROGRAMS`, as in `-n helm`."""
+_LOG_LEVEL: Final = lazy_compile(r"(?:-v=?|--v=)(\d+)")
+"""Matches kubectl's log level, such as -v4, -v=4 or --v=4."""
 _SHORT_WITH_EQUALS: Final = lazy_compile(r"(-[nsofl])=(.*)", re.DOTALL)
 _BOOLEANS: Final = {"true": True, "t": True, "1": True, "false": False, "f": False, "0": False}
 
@@ -115,52 +135,65 @@ _BOOLEANS: Final = {"true": True, "t": True, "1": True, "false": False, "f": Fal
 def normalize_arguments(arguments: Sequence[str], commands: Collection[str]) -> list[str]:
     """Rewrite a kubectl-style command line so that typer can parse it.
 
-    The subcommand is moved to the front, and options are respelled in the form that typer expects.
+    The subcommand, one of `commands`, is moved to the front, and options are respelled in the form
+    that typer expects. Everything after "--" is left as it is.
     """
     arguments = _with_end_of_options(arguments)
     end = arguments.index("--") if "--" in arguments else len(arguments)
     words = list(_normalize_options(arguments[:end]))
-    at = 0
-    while at < len(words) and words[at].startswith("-"):
-        word = words[at]
+
+    # Skip the options that precede the subcommand, and their values.
+    position = 0
+    while position < len(words) and words[position].startswith("-"):
+        word = words[position]
         if word in ("-h", "--help", "--version") or word.startswith("--show-completion"):
             break
-        has_value = "=" in word or not (word.startswith("--") or len(word) == len("-n"))
-        takes_none = has_value or word in _WITHOUT_VALUE
-        # An option that is not known here takes a value, unless only that can be the command.
-        later = any(each in commands for each in words[at + 2 :])
-        at += 1 if takes_none or not later else 2
-    if at < len(words) and words[at] in commands:
-        words.insert(0, words.pop(at))
+        is_joined_short_option = not word.startswith("--") and len(word) != len("-n")  # -nprod
+        is_complete = "=" in word or is_joined_short_option or word in _OPTIONS_WITHOUT_VALUE
+        # Any other option is assumed to take the next word, unless no subcommand would be left.
+        has_later_command = any(later in commands for later in words[position + 2 :])
+        takes_next_word = not is_complete and has_later_command
+        position += 2 if takes_next_word else 1
+    if position < len(words) and words[position] in commands:
+        words.insert(0, words.pop(position))
     return [*words, *arguments[end:]]
 
 
 def _with_end_of_options(arguments: Sequence[str]) -> Sequence[str]:
-    """Insert "--" before the command that `try` is to read, whose options are kubectl's."""
-    places = (n for n, word in enumerate(arguments) if word in _PROGRAMS)
-    at = next((n for n in places if arguments[n - 1] not in _WITH_NAME), 0)
-    is_tried = "try" in arguments[:at] and "--" not in arguments[:at]
-    return (*arguments[:at], "--", *arguments[at:]) if is_tried else arguments
+    """Insert "--" before the command in `kschedx try kubectl ...`, unless there is one already.
+
+    The options of that command must not be parsed as options of kschedx.
+    """
+    for position, word in enumerate(arguments):
+        if word in _PROGRAMS and arguments[position - 1] not in _OPTIONS_WITH_NAME:
+            before = arguments[:position]
+            if "try" in before and "--" not in before:
+                return (*before, "--", *arguments[position:])
+            break
+    return arguments
 
 
 def _normalize_options(arguments: Sequence[str]) -> Iterator[str]:
-    rest = list(reversed(arguments))
-    while rest:
-        word = rest.pop()
-        if word in ("-v", "--v") and rest and rest[-1].isdecimal():
-            word = f"-v={rest.pop()}"
+    """Yield the arguments with kubectl's spellings translated, and without the ignored options."""
+    remaining = deque(arguments)
+    while remaining:
+        word = remaining.popleft()
+        if word in ("-v", "--v") and remaining and remaining[0].isdecimal():
+            word = f"-v={remaining.popleft()}"
         name, equals, value = word.partition("=")
-        if word == "--namespace=":  # for kubectl, that of the context
+        if word == "--namespace=":  # For kubectl, an empty namespace means that of the context.
             continue
-        if level := _LEVEL.fullmatch(word):
+        if level := _LOG_LEVEL.fullmatch(word):
+            # kschedx has no log levels. Any level above 0 turns on -v.
             yield from ["-v"] if level[1].strip("0") else []
         elif short := _SHORT_WITH_EQUALS.fullmatch(word):
-            yield from short.groups()
+            yield from short.groups()  # -n=prod becomes -n prod.
         elif name in (*_SWITCHES, *_DRAIN_SWITCHES) and value.lower() in _BOOLEANS:
+            # --force=true becomes --force, and --force=false is dropped.
             yield from [name] if _BOOLEANS[value.lower()] else []
-        elif word == "--dry-run":  # kubectl takes its value only after an equals sign
+        elif word == "--dry-run":  # kubectl takes its value only after an equals sign.
             yield "--dry-run=client"
-        elif name in _UNUSED and not equals and rest:
-            rest.pop()
-        elif name not in (*_UNUSED, *_UNUSED_SWITCHES):
+        elif name in _IGNORED_OPTIONS and not equals and remaining:
+            remaining.popleft()  # Drop the value of the ignored option too.
+        elif name not in (*_IGNORED_OPTIONS, *_IGNORED_SWITCHES):
             yield word

@@ -1,4 +1,8 @@
-"""Shell completion for the kubectl plugin `kubectl schedx`."""
+"""Shell completion for the kubectl plugin `kubectl schedx`.
+
+kubectl expects one completion on each line, followed by a directive. This module gets the
+completions from kschedx's own completion, and prints them in that form.
+"""
 
 import io
 import os
@@ -16,6 +20,7 @@ def kubectl_complete() -> None:
 
     Upstream: kubectl pkg/cmd/plugin_completion.go (v0.35.4).
     """
+    # Ask typer as the fish shell would, because its answer for fish has one completion per line.
     os.environ[COMPLETE_VARIABLE] = "complete_fish"
     os.environ["_TYPER_COMPLETE_FISH_ACTION"] = "get-args"
     os.environ["_TYPER_COMPLETE_ARGS"] = shlex.join(["kschedx", *sys.argv[1:]])

@@ -1,7 +1,8 @@
-"""Reads the live cluster that a command's options select, and works ahead while it waits.
+"""Reads the live cluster that options such as --context and --kubeconfig select.
 
-While `why` reads the cluster, another thread imports the code of the answer. On a large cluster,
-`HeadStart` also builds the `ClusterView`, which the `Setup` then carries to the answer.
+Reading mostly means waiting for the API server, so `kschedx why` uses that time. Another thread
+imports the code that computes the answer. On a large cluster, `HeadStart` also begins to build the
+`ClusterView`, the index of nodes with their pods and free resources, while the pods still arrive.
 """
 
 import math
@@ -48,8 +49,10 @@ class LiveCluster:
         from kschedx.model.snapshot.live.access import ClusterAccess, ClusterOptions
 
         sources = self._sources
-        timeout = self._sources.request_timeout
-        seconds = None if timeout is None else parse_duration_option(timeout) or math.inf
+        seconds = None
+        if sources.request_timeout is not None:
+            # As in kubectl, a timeout of 0 means no limit.
+            seconds = parse_duration_option(sources.request_timeout) or math.inf
         overrides = overrides_of(sources.kubectl)
         return ClusterAccess(
             ClusterOptions(sources.context, sources.kubeconfig, seconds, overrides)
@@ -59,7 +62,7 @@ class LiveCluster:
     def namespace(self) -> str | None:
         """The namespace of the kubeconfig's context, or None if the input is files."""
         if not self._sources.filenames:
-            with suppress(KschedxError):  # reading reports it
+            with suppress(KschedxError):  # `read` will report the error.
                 return self.access.target.namespace
         return None
 
@@ -76,25 +79,31 @@ class LiveCluster:
         """Read the cluster into a snapshot, with a progress bar on stderr.
 
         Raises KschedxError if a kind in `essential` cannot be read. If the user may not list all
-        pods or all nodes, only the given `namespaces` are read. `events` has the fields of an
-        `EventScope`; None reads no Events.
+        pods or all nodes, only the given `namespaces` are read.
+
+        `events` selects the Events to read, by the fields of an `EventScope`: (namespace, target,
+        everything, preemptor). None reads no Events. `with_operators` also reads the custom
+        resources of operators. A `listener` gets the pods while they arrive.
         """
         from kschedx.base.record import replace
         from kschedx.model.snapshot.live.cloud_names import cloud_names
         from kschedx.model.snapshot.live.nearby import EventScope
         from kschedx.model.snapshot.live.read import read_cluster
 
+        event_scope = None if events is None else EventScope(*events)
+        asked_namespace = None if event_scope is None else event_scope.namespace
         cluster = self.access.connect()
         try:
             bar = progress_bar(sys.stderr, "reading the cluster", quiet=display.quiet)
-            with bar as progress, _importing_the_answer() if listener else nullcontext():
+            background_import = _import_why_in_background() if listener else nullcontext()
+            with bar as progress, background_import:
                 snapshot = read_cluster(
                     cluster,
                     essential=essential,
                     namespaces=namespaces,
-                    default_namespace=(events and events[0]) or self.namespace or "default",
+                    default_namespace=asked_namespace or self.namespace or "default",
                     progress=progress,
-                    events=None if events is None else EventScope(*events),
+                    events=event_scope,
                     with_operators=with_operators,
                     listener=listener,
                 )
@@ -104,7 +113,11 @@ class LiveCluster:
         return replace(snapshot, context_namespace=self.namespace, cloud_names=names)
 
     def metrics_reader(self, snapshot: "Snapshot") -> "MetricsReader | None":
-        """Return what reads the pods' use, if `read` gave this snapshot and saw a metrics API."""
+        """Return a function that reads the pods' actual resource usage from the metrics API.
+
+        Return None unless `snapshot` came from the live cluster, and that cluster has a metrics
+        API.
+        """
         if not (snapshot.as_stored and "PodMetrics" in snapshot.not_asked):
             return None
         from kschedx.model.snapshot.live.metrics import read_metrics
@@ -118,7 +131,10 @@ class LiveCluster:
         find_writes: "Callable[[Snapshot], Sequence[Write]]",
         display: Display,
     ) -> "Snapshot":
-        """Return the snapshot with what the options allow to ask about a change's writes."""
+        """Return the snapshot with the results of --dry-run=server and --read-keys, if given.
+
+        `find_writes` returns the writes that the user's change would make to a given snapshot.
+        """
         if options == AskingOptions():
             return snapshot
         from kschedx.cli.asking import with_answers
@@ -135,15 +151,16 @@ def add_cluster_options(report: Report, sources: Sources) -> Report:
     These commands then run against the cluster that kschedx has read.
     """
     kubectl = sources.kubectl
-    stated = {
+    values = {
         "--kubeconfig": sources.kubeconfig,
         "--context": sources.context,
         "--cluster": kubectl.cluster,
         "--user": kubectl.user,
-        "--server": kubectl.server and re.sub(r"[^/]*@", "", kubectl.server),  # without a password
+        # Remove "user:password@" from the URL.
+        "--server": kubectl.server and re.sub(r"[^/]*@", "", kubectl.server),
         "--as": kubectl.as_,
     }
-    options = [(name, str(value)) for name, value in stated.items() if value]
+    options = [(name, str(value)) for name, value in values.items() if value]
     options += [("--as-group", group) for group in kubectl.as_group or ()]
     if not options:
         return report
@@ -153,7 +170,8 @@ def add_cluster_options(report: Report, sources: Sources) -> Report:
     from kschedx.diagnosis.rows.row import Label, Row
     from kschedx.output.reports.printable import replace_parts
 
-    def add_options(step: Step) -> Step:
+    # Commands appear in the steps of fixes, and in the "Run" and "Check" lines of an answer.
+    def add_to_step(step: Step) -> Step:
         return replace(
             step,
             command=with_options(step.command, options),
@@ -167,18 +185,18 @@ def add_cluster_options(report: Report, sources: Sources) -> Report:
             return row
         return replace(row, lines=tuple(with_options(line, options) for line in row.lines))
 
-    return replace_parts(replace_parts(report, Step, add_options), Row, add_to_row)
+    return replace_parts(replace_parts(report, Step, add_to_step), Row, add_to_row)
 
 
 _SWITCH_SECONDS = 0.0005
-"""How soon a request gets the interpreter back from the imports.
+"""The thread switch interval during the import, a tenth of Python's default.
 
-Python's default is 10 times that.
+With it, a thread that has received a response waits less for the importing thread's GIL.
 """
 
 
 @contextmanager
-def _importing_the_answer() -> Iterator[None]:
+def _import_why_in_background() -> Iterator[None]:
     """Import the code of the answer in another thread while the block runs."""
     before = sys.getswitchinterval()
     sys.setswitchinterval(_SWITCH_SECONDS)
@@ -186,7 +204,7 @@ def _importing_the_answer() -> Iterator[None]:
     thread.start()
     try:
         yield
-        thread.join()  # a process that forks must have no other thread
+        thread.join()  # The process may fork later, and must then have no other thread.
     finally:
         sys.setswitchinterval(before)
 
@@ -199,22 +217,31 @@ class HeadStart:
     """
 
     def __init__(self, request: "SchedulerChoice") -> None:
-        self._request = request
+        self._scheduler_choice = request
         self._builder: ViewBuilder | None = None
 
     def add(self, pods: "Mapping[str, Pod]", version: str | None) -> None:
-        """Add the next part of the list. Raises KschedxError if the scheduler cannot be set up."""
+        """Add the next part of the list of pods. `version` is the server's Kubernetes version.
+
+        Raises KschedxError if the scheduler cannot be set up.
+        """
         if self._builder is None:
             from kschedx.answers.setup import set_up
             from kschedx.model.cluster.views import ViewBuilder
 
-            self._builder = ViewBuilder(set_up(self._request, version).scheduler.accounting)
+            self._builder = ViewBuilder(
+                set_up(self._scheduler_choice, version).scheduler.accounting
+            )
         self._builder.add(pods)
 
     def discard(self) -> None:
+        """Forget the pods so far, because the list has broken off."""
         self._builder = None
 
     def view_of(self, snapshot: "Snapshot") -> "ClusterView | None":
-        """Return the snapshot's view; None if it has other pods, such as after `--with`."""
+        """Finish the view for the snapshot.
+
+        Return None if no pods were added, or if the snapshot has other pods, such as after --with.
+        """
         builder = self._builder
         return builder.build(snapshot) if builder and builder.has_pods_of(snapshot) else None

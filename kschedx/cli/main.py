@@ -1,7 +1,10 @@
-"""The `kschedx` command, with its subcommands and exit codes.
+"""The entry point of the `kschedx` command: it runs a subcommand and turns errors into exit codes.
 
-0 success; 1 a finding; 2 wrong usage; 3 unusable input; 4 an internal error; 130 interrupted;
-141 the output pipe was closed. A command returns its exit code, or None for 0.
+Start at `run`. To start quickly, only the module of the subcommand that was called is imported.
+
+The exit codes are: 0 success; 1 a problem was found; 2 wrong usage; 3 unusable input; 4 an internal
+error; 130 interrupted; 141 the output pipe was closed. A subcommand returns its exit code, or None
+for 0.
 """
 
 import atexit
@@ -34,6 +37,7 @@ from kschedx.cli.subcommand import Subcommand
 EXIT_INTERRUPTED: Final = 130
 EXIT_PIPE_CLOSED: Final = 141
 COMPLETE_VARIABLE: Final = "_KSCHEDX_COMPLETE"
+"""The environment variable with which a shell asks for completions."""
 _COMPLETED_GLOBAL_OPTIONS: Final = (
     "-n",
     "--namespace",
@@ -60,12 +64,13 @@ COMMANDS: Final = (
     "mcp",
     "rbac",
 )
-"""The subcommands. Each is a function in a module of its name, unless `_FUNCTIONS` has another."""
+"""The subcommands. "simulate-drain" is the function `simulate_drain` in `cli/simulate_drain.py`."""
 _FUNCTIONS: Final = {"try": "try_commands"}
+"""The function and module of each subcommand whose own name is not valid in Python."""
 SETTINGS: Final = {"help_option_names": ["-h", "--help"], "max_content_width": 100}
 
 app = typer.Typer(
-    add_completion=False,  # its script for zsh evaluates the names that it is offered
+    add_completion=False,  # typer's own script for zsh would evaluate the names it is offered.
     pretty_exceptions_enable=False,
     rich_markup_mode=None,
     context_settings=SETTINGS,
@@ -78,7 +83,7 @@ def _print_version(value: bool) -> None:
         raise typer.Exit
 
 
-def _print_script(shell: str | None) -> None:
+def _print_completion_script(shell: str | None) -> None:
     if shell is not None:
         typer.echo(completion_script(shell), nl=False)
         raise typer.Exit
@@ -98,7 +103,7 @@ def kschedx(
         typer.Option(
             "--show-completion",
             help="Print the completion script for a shell and exit.",
-            callback=_print_script,
+            callback=_print_completion_script,
             is_eager=True,
         ),
     ] = None,
@@ -121,32 +126,46 @@ def kschedx(
         typer.echo(context.get_help())
 
 
-def _help(command: Callable[..., int | None], program: str) -> str:
+def _help_text(command: Callable[..., int | None], program: str) -> str:
     """Return a command's docstring as its help text.
 
     The examples in it call `program`, and are marked so that typer does not wrap their lines.
     """
     text, title, examples = inspect.cleandoc(command.__doc__ or "").partition("Examples:\n")
+    # "\b" on a line of its own tells typer not to wrap the paragraph that follows.
     return f"{text}\b\n{title}{examples.replace('kschedx ', f'{program} ')}"
 
 
 def group_for(arguments: Sequence[str], program: str = "kschedx") -> Any:
-    """Return the program with the subcommand that the first argument names, or else with all."""
-    called = tuple(name for name in COMMANDS if name in arguments[:1]) or COMMANDS
-    return _group(app, called, program, only_listed=list(arguments) in ([], ["-h"], ["--help"]))
+    """Return typer's command group, with only the subcommands that this command line needs.
+
+    That is the one that the first argument names, or all of them if it names none.
+    """
+    is_subcommand_named = len(arguments) > 0 and arguments[0] in COMMANDS
+    names = (arguments[0],) if is_subcommand_named else COMMANDS
+    shows_only_help = list(arguments) in ([], ["-h"], ["--help"])
+    return _build_group(app, names, program, only_listed=shows_only_help)
 
 
 @cache
-def _group(app: typer.Typer, called: tuple[str, ...], program: str, *, only_listed: bool) -> Any:
-    kept = [command for command in app.registered_commands if command.name not in COMMANDS]
-    app.registered_commands = kept  # without those of the last call in this process
-    for name in called:
-        function = _FUNCTIONS.get(name) or name.replace("-", "_")
-        command = getattr(import_module(f"kschedx.cli.{function}"), function)
-        add = app.command(name, help=_help(command, program), cls=Subcommand)
-        add((lambda: None) if only_listed else command)  # typer is slow to set up options
+def _build_group(
+    app: typer.Typer, names: tuple[str, ...], program: str, *, only_listed: bool
+) -> Any:
+    """Import the named subcommands, and build a command group of them.
+
+    With `only_listed`, they get a help text but no options, which typer is slow to set up.
+    """
+    # Remove the subcommands that an earlier call in this process has registered.
+    app.registered_commands = [
+        command for command in app.registered_commands if command.name not in COMMANDS
+    ]
+    for name in names:
+        function_name = _FUNCTIONS.get(name) or name.replace("-", "_")
+        command = getattr(import_module(f"kschedx.cli.{function_name}"), function_name)
+        register = app.command(name, help=_help_text(command, program), cls=Subcommand)
+        register((lambda: None) if only_listed else command)
     group = typer.main.get_command(app)
-    group.help = _help(kschedx, program)
+    group.help = _help_text(kschedx, program)
     group.epilog = (
         f"{program} COMMAND -h shows examples and the everyday options, and --help shows all "
         "options."
@@ -155,7 +174,7 @@ def _group(app: typer.Typer, called: tuple[str, ...], program: str, *, only_list
 
 
 class _Completion(TyperGroup):
-    """The program during shell completion, which typer gives the words before the cursor."""
+    """The command group during shell completion. typer passes it the words before the cursor."""
 
     def make_context(
         self, info_name: str | None, args: list[str], parent: Any = None, **extra: Any
@@ -163,14 +182,16 @@ class _Completion(TyperGroup):
         """Parse the words as `run` does, so that global options may precede the subcommand."""
         words = normalize_arguments(args, COMMANDS)
         if words and words[0] not in COMMANDS and words[-1] in _COMPLETED_GLOBAL_OPTIONS:
-            words.insert(0, "why")  # only subcommands have these options
-        group = group_for([word for word in words[:1] if word in COMMANDS])
+            words.insert(0, "why")  # Only subcommands have these options, so borrow one.
+        has_subcommand = len(words) > 0 and words[0] in COMMANDS
+        group = group_for([words[0]] if has_subcommand else [])
         return group.make_context(info_name, words, parent, **extra)
 
 
 def run_and_exit() -> NoReturn:
     """Run the command line of this process and exit."""
-    if sys.stdin is None:  # the caller closed it
+    # A standard stream is None if the calling process has closed it.
+    if sys.stdin is None:
         sys.stdin = Path(os.devnull).open()  # noqa: SIM115 - stays open like the real one
     if sys.stdout is None:
         sys.stdout = Path(os.devnull).open("w")  # noqa: SIM115 - stays open like the real one
@@ -178,9 +199,10 @@ def run_and_exit() -> NoReturn:
         sys.stderr = Path(os.devnull).open("w")  # noqa: SIM115 - stays open like the real one
     if isinstance(getattr(sys.stdout, "buffer", None), io.RawIOBase):
         # With PYTHONUNBUFFERED, a write that a closed pipe cuts short would count as complete.
+        # So reopen stdout, which is file descriptor 1, with line buffering.
         sys.stdout = open(1, "w", 1, sys.stdout.encoding, closefd=False)  # noqa: SIM115
     if isinstance(sys.stdout, io.TextIOWrapper):
-        sys.stdout.reconfigure(errors="replace")  # for terminals that only support ASCII
+        sys.stdout.reconfigure(errors="replace")  # Some terminals only support ASCII.
     is_plugin = Path(sys.argv[0]).name == "kubectl-schedx"
     code = run(sys.argv[1:], program="kubectl schedx" if is_plugin else "kschedx")
     atexit.register(_end_process, code)
@@ -193,20 +215,20 @@ def _end_process(code: int) -> None:
     No other function of `atexit` runs after it.
     """
     for stream in (sys.stdout, sys.stderr):
-        with suppress(OSError, ValueError):  # `run` has reported an output that fails
+        with suppress(OSError, ValueError):  # `run` has already reported a failing output.
             stream.flush()
     os._exit(code)
 
 
 def run(arguments: Sequence[str], program: str = "kschedx") -> int:
     """Run one command line. Every exception becomes an exit code and a short message."""
-    context: dict[str, Any] = {}
+    context: dict[str, Any] = {}  # The option -v records itself here, under the key `VERBOSE`.
     words: list[str] = []
     try:
         words = respell(arguments, COMMANDS)
         return _invoke(program, words, context)
     except typer.TyperException as error:
-        return _usage_error(error, words)
+        return _report_usage_error(error, words)
     except KschedxError as error:
         _print_error(f"error[{error.code}]: {error.message}", error.hint)
         for part in error.parts:
@@ -215,48 +237,54 @@ def run(arguments: Sequence[str], program: str = "kschedx") -> int:
     except KeyboardInterrupt:
         return EXIT_INTERRUPTED
     except BrokenPipeError:
-        return _pipe_closed()
+        return _handle_closed_pipe()
     except SystemExit as end:
-        if isinstance(end.__context__, BrokenPipeError):  # rich raises SystemExit instead
-            return _pipe_closed()
+        if isinstance(end.__context__, BrokenPipeError):  # rich turns that error into SystemExit.
+            return _handle_closed_pipe()
         raise
     except OSError as error:
         place = "" if error.filename is None else f"{error.filename}: "
         _print_error(f"error[system]: {place}{error.strerror or error}", None)
         return EXIT_INPUT_UNUSABLE
     except Exception as error:
-        return _internal_error(error, verbose=VERBOSE in context)
+        return _report_internal_error(error, verbose=VERBOSE in context)
 
 
 def _invoke(program: str, arguments: Sequence[str], context_object: dict[str, Any]) -> int:
+    """Parse the arguments and call the subcommand. Return its exit code."""
     if os.environ.get(COMPLETE_VARIABLE):
-        typer.completion.get_completion_inspect_parameters()  # makes typer's protocols known
+        # A shell asks for completions. The first call registers typer's support for each shell, and
+        # the second prints the completions and exits.
+        typer.completion.get_completion_inspect_parameters()
         _Completion().main([], prog_name="kschedx", complete_var=COMPLETE_VARIABLE)
     command = group_for(arguments, program)
     words = list(arguments)
-    if words and words[0] in COMMANDS:  # for the group's own options, typer would load pydantic
+    if words and words[0] in COMMANDS:
+        # Call the subcommand directly. To parse the group's own options, typer would load pydantic.
         name = words.pop(0)
         program = f"{program} {name}"
         command = command.commands[name]
-    before = ARGUMENTS.set(arguments)
+    reset_token = ARGUMENTS.set(arguments)
     try:
         with command.make_context(program, words, obj=context_object, **SETTINGS) as context:
             result = command.invoke(context)
     except typer.Exit as end:
         result = end.exit_code
     finally:
-        ARGUMENTS.reset(before)
+        ARGUMENTS.reset(reset_token)
     sys.stdout.flush()
     return result if isinstance(result, int) else 0
 
 
-def _pipe_closed() -> int:
-    # The output is flushed once more at exit. That must not fail.
+def _handle_closed_pipe() -> int:
+    """Return the exit code for a reader that has closed the pipe, as `head` does."""
+    # The output is flushed once more at exit. Point stdout at /dev/null, so that this cannot fail.
     os.dup2(os.open(os.devnull, os.O_WRONLY), 1)
     return EXIT_PIPE_CLOSED
 
 
-def _usage_error(error: typer.TyperException, arguments: Sequence[str]) -> int:
+def _report_usage_error(error: typer.TyperException, arguments: Sequence[str]) -> int:
+    """Print typer's complaint about the command line with a hint, and return the exit code."""
     context = getattr(error, "ctx", None)
     command = "kschedx" if context is None else context.command_path
     message = error.format_message().rstrip(".").replace(": Value error, ", ": ")
@@ -268,7 +296,8 @@ def _usage_error(error: typer.TyperException, arguments: Sequence[str]) -> int:
     return error.exit_code
 
 
-def _internal_error(error: Exception, *, verbose: bool) -> int:
+def _report_internal_error(error: Exception, *, verbose: bool) -> int:
+    """Print an unexpected exception as a bug in kschedx, and return the exit code."""
     if verbose:
         for line in "".join(traceback.format_exception(error)).splitlines():
             typer.echo(printable(line), err=True)

@@ -1,4 +1,8 @@
-"""`kschedx mcp`, which serves the commands as tools for AI agents."""
+"""The command `kschedx mcp`, which offers kschedx's other commands as tools to AI agents.
+
+This module only checks the options and starts the server. The tools are in `mcp_tools.py`, which is
+imported late because the SDK for the Model Context Protocol is an optional dependency.
+"""
 
 import sys
 from importlib.util import find_spec
@@ -53,11 +57,13 @@ def mcp(
                 "pipx install --force '.[mcp]'"
             ),
         )
+    # --dry-run=server and --read-keys need a live cluster, so they cannot be combined with -f.
     asking.refuse({"-f": sources.filenames})
+    # The server runs for a long time, so it must be able to read the cluster again.
     cluster = Rereader(sources, display, autoscaler, asking)
     if sys.stdin.isatty() and not display.quiet:
         print("note: waiting for an MCP client: see kschedx mcp -h", file=sys.stderr)  # noqa: T201
     from kschedx.cli.mcp_tools import create_server
 
-    create_server(cluster, namespace, renders=render).run()  # until standard input is closed
+    create_server(cluster, namespace, renders=render).run()  # Runs until stdin is closed.
     return 0

@@ -1,4 +1,10 @@
-"""The MCP server without its tools: it gives an error where the SDK is lenient or silent."""
+"""A server for the Model Context Protocol (MCP) that is stricter than the one in the SDK.
+
+`kschedx mcp` serves tools to AI agents through it. The SDK ignores an unknown argument of a tool,
+so an agent that misspells one would get an answer to another question without noticing. The SDK
+also does not reply to a line that is not JSON, so the client would wait for ever. This server
+returns an error in both cases. The tools themselves are in `mcp_tools.py`.
+"""
 
 import json
 from typing import Any, Self
@@ -15,20 +21,17 @@ from kschedx.base.words import printable
 
 
 class StrictServer(MCPServer[None]):
-    """A server that refuses unknown tools, unknown arguments and lines that are not JSON.
-
-    A misspelt what-if would otherwise change nothing, and a client would wait for ever.
-    """
+    """A server that refuses unknown tools, unknown arguments and lines that are not JSON."""
 
     async def call_tool(self, name: str, arguments: dict[str, Any], context: Any = None) -> Any:
-        """Call a tool. An unknown one is an error of the protocol, as the specification says."""
+        """Call a tool. As the MCP specification asks, an unknown tool is a protocol error."""
         tools = {tool.name: tool for tool in await self.list_tools()}
         if name not in tools:
             message = f"Unknown tool: {name[:80]} (hint: there are {', '.join(tools)})"
             raise MCPError(INVALID_PARAMS, printable(message))
-        known = tools[name].input_schema["properties"]
-        if unknown := sorted(arguments.keys() - known):
-            message = f"{name} has no argument {unknown[0]} (hint: it has {', '.join(known)})"
+        parameters = tools[name].input_schema["properties"]
+        if unknown := sorted(arguments.keys() - parameters):
+            message = f"{name} has no argument {unknown[0]} (hint: it has {', '.join(parameters)})"
             raise ToolError(printable(f"error[usage]: {message}"))
         return await super().call_tool(name, arguments, context)
 
@@ -36,24 +39,26 @@ class StrictServer(MCPServer[None]):
         """Serve on standard input and output, until the input is closed."""
         server = self._lowlevel_server
         async with stdio_server() as (incoming, outgoing):
-            messages = _Messages(incoming, outgoing)
+            messages = _IncomingMessages(incoming, outgoing)
             await server.run(messages, outgoing, server.create_initialization_options())
 
 
-class _Messages:
-    """The SDK's stream of incoming messages. A line that is not JSON gets a parse error."""
+class _IncomingMessages:
+    """Wraps the SDK's stream of incoming messages, and replies to lines that are not JSON."""
 
     def __init__(self, incoming: Any, outgoing: Any) -> None:
         self._incoming = incoming
         self._outgoing = outgoing
 
     async def receive(self) -> Any:
-        return await self._answered(await self._incoming.receive())
+        return await self._reply_if_not_json(await self._incoming.receive())
 
     async def __anext__(self) -> Any:
-        return await self._answered(await anext(self._incoming))
+        return await self._reply_if_not_json(await anext(self._incoming))
 
-    async def _answered(self, item: object) -> object:
+    async def _reply_if_not_json(self, item: object) -> object:
+        """Send a parse error if `item` stands for a line that is not JSON. Return `item`."""
+        # For a line that the SDK cannot parse, its stream has the exception in place of a message.
         if isinstance(item, ValidationError) and _is_not_json(item.errors()[0]["input"]):
             error = ErrorData(code=PARSE_ERROR, message="Parse error")
             await self._outgoing.send(
@@ -75,11 +80,15 @@ class _Messages:
 
 
 def _is_not_json(line: object) -> bool:
+    """Return whether `line` is a whole, non-blank line of input that is not valid JSON.
+
+    The input of a ValidationError may also be a part of a parsed message, which does not count.
+    """
     try:
         if isinstance(line, str) and line.endswith("\n") and line.strip():
             json.loads(line)
     except json.JSONDecodeError:
         return True
     except (ValueError, RecursionError):
-        pass  # too large or too deep, which the SDK answers
+        pass  # The JSON is too large or too deeply nested. The SDK replies to that itself.
     return False
