@@ -24,7 +24,7 @@ from kschedx.advice.remedies.diagnosis_steps.own_spec import memory_diff
 from kschedx.advice.remedies.diagnosis_steps.proposer import Proposer
 from kschedx.advice.remedies.diagnosis_steps.table import proposer_for
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.base.caching import cached_by_identity
+from kschedx.base.caching import cached_for_last
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import capitalized
 from kschedx.diagnosis.explain.evidence import Evidence
@@ -317,5 +317,5 @@ def _provide_pod(actor: Actor, program: Program, facts: LeadFacts) -> ManualStep
     return step
 
 
-proposals_for: Final = cached_by_identity(Proposals, size=4)
+proposals_for: Final = cached_for_last(Proposals)
 """Returns the proposals for an investigation. Several remedies read them."""
