@@ -47,8 +47,9 @@ def test_readme_has_a_table_of_commands() -> None:
 def test_commands_with_an_example_give_an_answer() -> None:
     manual = "".join(page.read_text() for page in MANUAL)
     commands = re.findall(r"^    kschedx ([^#>\n]* example:[^#>\n]*)", manual, re.M)
+    transcripts = re.findall(r"^\$ kschedx .* example:", manual, re.M)  # test_transcripts runs them
 
-    assert len(commands) >= 10
+    assert len(commands) + len(transcripts) >= 10
     assert [line for line in commands if run(line.split()) not in (0, 1)] == []
 
 

@@ -32,7 +32,17 @@ from tests.screens import Screen
 Golden = Callable[[str, str], None]
 FIXTURES = Path(__file__).parents[2] / "fixtures"
 EXAMPLES = ("devices", "pending", "spread", "volumes")
-SHOWN_IN_THE_DOCS = ("deadlock", "gang", "idle", "kueue", "pools", "shop", "upgrade")
+SHOWN_IN_THE_DOCS = (
+    "deadlock",
+    "gang",
+    "idle",
+    "karpenter",
+    "kueue",
+    "pools",
+    "preempted",
+    "shop",
+    "upgrade",
+)
 
 QUESTIONS: dict[str, tuple[str, WhyQuestion]] = {
     **{f"{example}/all": (example, WhyQuestion()) for example in EXAMPLES},
