@@ -50,7 +50,10 @@ def read_command(line: str) -> PastedCommand | None:
     namespaces = [namespace.rstrip(".,:") for namespace in _NAMESPACE_OPTION.findall(arguments)]
     without_values = _OPTION_WITH_VALUE.sub("", _NAMESPACE_OPTION.sub("", arguments))
     words = without_values.replace("/", " ").split()  # "pod/web" means the same as "pod web"
-    _verb, *operands = (word for word in words if not word.startswith("-"))
+    positional = [word for word in words if not word.startswith("-")]
+    if not positional:  # in "kubectl -n events", what looks like the verb is the namespace
+        return None
+    _verb, *operands = positional
     kind_word, *names = operands or [""]
     kind = find_kind(kind_word)
     name = names[0] if len(names) == 1 else ""

@@ -457,3 +457,8 @@ def test_a_time_that_is_none_does_not_change_the_diagnosis():
 
     assert text != FULL
     assert diagnosis(text)["code"] == diagnosis(FULL)["code"]
+
+
+@pytest.mark.parametrize("command", ["$ kubectl -n events", "$ kubectl -n get"])
+def test_command_without_a_verb_is_ignored(command):
+    assert diagnosis(f"{command}\n{ROW}") == diagnosis(ROW)
