@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from itertools import count
 
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
@@ -205,6 +206,7 @@ class ManifestReader:
         problems = list[Unread | Unrendered]()
         items: dict[Name, tuple[Build, Item]] = {}
         notes: list[str] = []
+        numbers = count()
         for rendering, name in builds:
             if name not in rendering.builds:  # it exists only in the other version
                 continue
@@ -217,7 +219,7 @@ class ManifestReader:
             output = rendering.outputs.get(name, Output())
             problems += self._problems(build, output)
             build_items = {
-                _identity_of(item, len(items)): (build, item)
+                _identity_of(item, next(numbers)): (build, item)
                 for item in output.items
                 if item.name not in without
             }

@@ -10,6 +10,7 @@ from tests.model.repository.trees import (
     TEMPLATE,
     URL,
     VALUES,
+    application,
     chart,
     check,
     commit,
@@ -203,3 +204,15 @@ def test_sidecar_that_several_clusters_assume_has_one_note():
 
     assert answer["coverage"]["clusters"] == 5
     assert len([note for note in answer["notes"] if "istio-proxy" in note]) == 1
+
+
+def test_each_job_of_a_build_with_the_same_generate_name_is_checked():
+    def job(image):
+        pod = {"restartPolicy": "Never", "containers": [{"name": "a", "image": image}]}
+        metadata = {"generateName": "migrate-"}
+        return document("batch/v1", "Job", metadata, spec={"template": {"spec": pod}})
+
+    write({"argo/app.yaml": application("app", source={"repoURL": URL, "path": "app"})})
+    write({"app/a.yaml": job("a:1"), "app/b.yaml": job("b:1")})
+
+    assert len(report(*WHOLE)["checked"]) == 2
