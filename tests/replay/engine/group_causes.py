@@ -6,6 +6,7 @@ from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.causes.evictions import (
     ActionNotConfigured,
     GroupAtMinimum,
+    NoPluginAllows,
     NoRoomForQueue,
     NotPreemptable,
     PluginRefuses,
@@ -118,6 +119,11 @@ GROUP_CASES: Final[list[tuple[Cause, str, str]]] = [
         "no room for queue",
     ),
     (PluginRefuses("drf"), "plugin drf protects it", "plugin refuses"),
+    (
+        NoPluginAllows(),
+        "no plugin in Volcano's configuration allows the eviction",
+        "no plugin allows",
+    ),
 ]
 
 GROUP_CAUSES: Final = frozenset(type(cause) for cause, *_ in GROUP_CASES)

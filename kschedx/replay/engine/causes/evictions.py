@@ -93,3 +93,10 @@ class PluginRefuses(Cause):
     code = "plugin-refuses"
     fixed_sentence = "plugin {plugin} protects it"
     plugin: str
+
+
+class NoPluginAllows(Cause):
+    """Volcano evicts only pods that a plugin chooses, and no configured plugin chooses this one."""
+
+    code = "no-plugin-allows"
+    fixed_sentence = "no plugin in Volcano's configuration allows the eviction"

@@ -13,6 +13,7 @@ from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.causes.evictions import (
     ActionNotConfigured,
     GroupAtMinimum,
+    NoPluginAllows,
     NoRoomForQueue,
     NotPreemptable,
     PluginRefuses,
@@ -120,7 +121,7 @@ def _why_protected(
         allowed = getattr(plugin, callback)(task, candidates)
         if allowed is not None and victim not in allowed:
             return cause_by_plugin.get(plugin.name, PluginRefuses(plugin.name))
-    return PluginRefuses("drf")
+    return NoPluginAllows()
 
 
 def _victim_plugins(session: Session, callback: str) -> Iterator[VolcanoPlugin]:

@@ -71,3 +71,16 @@ def test_fewer_victims_come_before_a_lower_sum_of_priorities() -> None:
 def test_a_node_that_needs_no_victim_is_no_candidate() -> None:
     pods = *running("a", "n1", ("4", 0, LATE)), *running("b", "n2", ("4", 0, EARLY))
     assert evicted(["2", "2"], node("n1"), node("n2"), *pods) == ["a-worker-0", "b-worker-0"]
+
+
+def test_no_plugin_is_blamed_if_none_chooses_victims() -> None:
+    configuration = parse_text(
+        "actions: enqueue, allocate, preempt\n"
+        "tiers: [{plugins: [{name: predicates}, {name: proportion}]}]"
+    )
+    pods = *running("a", "n1", ("4", 0, LATE)), *gang("urgent", "4")
+    cluster = cluster_of([queue("q"), node("n1"), *pods])
+
+    (victim,) = VolcanoScheduler(configuration).victims("ml/urgent", cluster)
+
+    assert [cause.code for cause in victim.protected_by] == ["no-plugin-allows"]
