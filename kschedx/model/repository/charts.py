@@ -231,7 +231,7 @@ def _find_local_dependency(tree: Tree, folder: str, entry: Mapping[str, Any]) ->
 
 
 def _is_in_range(version: str, version_range: str) -> bool:
-    """Return whether a version has the leading numbers that a range such as "2.x.x" fixes.
+    """Return whether a version is in a range such as "2.x.x" or "^1.4.0".
 
     Return False for a range that is not understood, such as ">=1.0 <2.0".
     """
@@ -240,8 +240,17 @@ def _is_in_range(version: str, version_range: str) -> bool:
         return False
     # "^" fixes the major version, and "~" the minor one too. Otherwise all stated numbers count.
     fixed_count = {"^": 1, "~": 2}.get(match["sign"])
-    fixed_numbers = match["numbers"].split(".")[:fixed_count] if match["numbers"] else []
-    return version.removeprefix("v").split(".")[: len(fixed_numbers)] == fixed_numbers
+    lowest = match["numbers"] or ""
+    fixed_numbers = lowest.split(".")[:fixed_count] if lowest else []
+    if version.removeprefix("v").split(".")[: len(fixed_numbers)] != fixed_numbers:
+        return False
+    return _version_numbers(version) >= _version_numbers(lowest)
+
+
+def _version_numbers(version: str) -> tuple[int, ...]:
+    """Return the major, minor and patch number of a version. A missing one counts as 0."""
+    match = re.match(r"v?(\d{1,20})?(?:\.(\d{1,20}))?(?:\.(\d{1,20}))?", version)
+    return tuple(map(int, match.groups("0"))) if match else ()
 
 
 def unpacked(archive: bytes) -> dict[str, File]:

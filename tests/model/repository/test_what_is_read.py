@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from kschedx.model.repository.charts import _is_in_range
 from tests.findings.sets import document
 from tests.model.repository.trees import (
     FINE,
@@ -216,3 +217,20 @@ def test_each_job_of_a_build_with_the_same_generate_name_is_checked():
     write({"app/a.yaml": job("a:1"), "app/b.yaml": job("b:1")})
 
     assert len(report(*WHOLE)["checked"]) == 2
+
+
+@pytest.mark.parametrize(
+    ("version", "version_range", "fits"),
+    [
+        ("1.2.0", "^1.4.0", False),
+        ("1.4.0", "~1.4.5", False),
+        ("1.4.0", "^1.4.0", True),
+        ("v1.10.0", "^1.4", True),
+        ("1.4.6+build", "~1.4.5", True),
+        ("1.4", "^1.4.0", True),
+        ("2.0.0", "^1.4.0", False),
+        ("2.3.1", "2.x.x", True),
+    ],
+)
+def test_version_of_a_sibling_chart_must_be_in_the_range(version, version_range, fits):
+    assert _is_in_range(version, version_range) == fits
