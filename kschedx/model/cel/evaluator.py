@@ -114,7 +114,7 @@ def _look_up(container: object, key: object) -> tuple[object, ...]:
         # In `device.attributes` and `device.capacity`, an unknown domain gives an empty map.
         return ({},) if isinstance(container, DomainMap) else ()
     if isinstance(container, list):
-        if not isinstance(key, int | float) or isinstance(key, bool) or key != int(key):
+        if not isinstance(key, int | float) or isinstance(key, bool) or key % 1 != 0:
             raise EvaluationError(f"unsupported index type '{type_name(key)}' in list")
         return (container[int(key)],) if 0 <= key < len(container) else ()
     return ()

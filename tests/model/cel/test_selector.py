@@ -15,3 +15,9 @@ def test_a_device_with_an_unreadable_attribute_fails_and_is_explained() -> None:
     with pytest.raises(EvaluationError, match=problem):
         selector.matches(device)
     assert selector.decided_by(device) == DecidingPart(selector.expression, None, problem)
+
+
+@pytest.mark.parametrize("index", ["1.0/0.0", "0.0/0.0"])
+def test_list_index_that_is_not_finite_is_an_evaluation_error(index: str) -> None:
+    with pytest.raises(EvaluationError, match="unsupported index type"):
+        compile_selector(f"[1][dyn({index})] == 1", 35).matches(CelDevice(driver="a"))
