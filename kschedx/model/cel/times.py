@@ -94,9 +94,9 @@ def format_time(value: Duration | Timestamp) -> str:
     if isinstance(value, Duration):
         sign = "-" if value < 0 else ""
         return f"{sign}{seconds}{fraction}s"
-    text = f"{_to_datetime(value):%Y-%m-%dT%H:%M:%S}{fraction}Z"
+    moment = _to_datetime(value)
     # On some platforms, %Y does not pad a year before 1000 to four digits.
-    return text.rjust(len("2026-01-31T23:59:59Z"), "0")
+    return f"{moment.year:04}-{moment:%m-%dT%H:%M:%S}{fraction}Z"
 
 
 def _to_datetime(value: Timestamp) -> datetime:

@@ -21,3 +21,10 @@ def test_a_device_with_an_unreadable_attribute_fails_and_is_explained() -> None:
 def test_list_index_that_is_not_finite_is_an_evaluation_error(index: str) -> None:
     with pytest.raises(EvaluationError, match="unsupported index type"):
         compile_selector(f"[1][dyn({index})] == 1", 35).matches(CelDevice(driver="a"))
+
+
+def test_early_year_is_padded_in_a_timestamp_with_a_fraction() -> None:
+    text = '"0001-01-01T00:00:00.5Z"'
+    selector = compile_selector(f"string(timestamp({text})) == {text}", 35)
+
+    assert selector.matches(CelDevice(driver="a"))
