@@ -291,9 +291,10 @@ def _from_string(text: str, to: str) -> object:
 def _parse_uint(text: str) -> Uint | None:
     if not (text.isascii() and text.isdecimal()):
         return None
-    if len(text.lstrip("0")) > 20:  # noqa: PLR2004 - the number of digits of 2**64
+    digits = text.lstrip("0") or "0"
+    if len(digits) > 20:  # noqa: PLR2004 - the number of digits of 2**64
         return None
-    return Uint(text) if int(text) < 1 << 64 else None
+    return Uint(digits) if int(digits) < 1 << 64 else None
 
 
 def _parse_double(text: str) -> float | None:

@@ -28,3 +28,9 @@ def test_early_year_is_padded_in_a_timestamp_with_a_fraction() -> None:
     selector = compile_selector(f"string(timestamp({text})) == {text}", 35)
 
     assert selector.matches(CelDevice(driver="a"))
+
+
+def test_uint_may_have_thousands_of_leading_zeros() -> None:
+    selector = compile_selector(f'uint("{"0" * 5000}1") == 1u', 35)
+
+    assert selector.matches(CelDevice(driver="a"))
