@@ -111,9 +111,12 @@ def to_nano(quantity: Quantity) -> int:
     """
     negative, integer, fraction, suffix = _parse(quantity)
     exponent = 0
-    if suffix and suffix not in _BINARY_SUFFIXES:
-        # The suffix is either a letter such as "k", or an exponent such as "e3".
-        exponent = _DECIMAL_SUFFIXES[suffix] if suffix in _DECIMAL_SUFFIXES else int(suffix[1:])
+    if suffix in _DECIMAL_SUFFIXES:
+        exponent = _DECIMAL_SUFFIXES[suffix]
+    elif suffix and suffix not in _BINARY_SUFFIXES:
+        # An exponent such as "e3". Its leading zeros would count towards the digit limit of int().
+        magnitude = int(suffix[1:].lstrip("+-0") or "0")
+        exponent = -magnitude if "-" in suffix else magnitude
     if len(integer) + len(fraction) + abs(exponent) > _MAX_DIGITS:
         # Avoid computing a huge number for a quantity such as "1e999999999".
         integer, fraction = _truncate_digits(integer, fraction, exponent)

@@ -90,3 +90,8 @@ def test_canonical_quantity_equals_what_the_api_server_stores(
 @pytest.mark.parametrize("quantity", ["512G", "512M", "1500M", "512Mi", "1000Mi"])
 def test_exact_keeps_the_unit_that_people_write(quantity: str) -> None:
     assert format_exact("memory", scheduler_amount("memory", quantity)) == quantity
+
+
+@pytest.mark.parametrize(("sign", "millicores"), [("", 10000), ("+", 10000), ("-", 100)])
+def test_exponent_may_have_thousands_of_leading_zeros(sign: str, millicores: int) -> None:
+    assert scheduler_amount("cpu", f"1e{sign}{'0' * 5000}1") == millicores
