@@ -1,4 +1,7 @@
-"""The HTTP server that publishes the metrics of `kschedx watch`."""
+"""The HTTP server that publishes the metrics of `kschedx watch`.
+
+Prometheus scrapes /metrics from it. Any other path gets a 404.
+"""
 
 import socket
 import threading
@@ -16,7 +19,10 @@ class MetricsServer(ThreadingHTTPServer):
     daemon_threads = True
 
     def __init__(self, address: str, port: int, metrics: Callable[[], str]) -> None:
-        """Bind the server to the address. Raises KschedxError if that fails."""
+        """Bind the server to the address. Raises KschedxError if that fails.
+
+        `metrics` is called for each scrape, and returns the text of the response.
+        """
         self.metrics = metrics
         self.address_family = socket.AF_INET6 if ":" in address else socket.AF_INET
         try:
@@ -29,7 +35,8 @@ class MetricsServer(ThreadingHTTPServer):
             ) from None
 
     def server_bind(self) -> None:
-        TCPServer.server_bind(self)  # HTTPServer also looks up the name of the address
+        # Skip the method of HTTPServer, which also makes a reverse DNS lookup of the address.
+        TCPServer.server_bind(self)
 
     def start(self) -> None:
         """Start serving in a background thread. Requests that arrive before this call wait."""
@@ -38,19 +45,19 @@ class MetricsServer(ThreadingHTTPServer):
     @property
     def url(self) -> str:
         address, port = self.server_address[:2]
-        place = f"[{address!s}]" if self.address_family == socket.AF_INET6 else str(address)
-        return f"http://{place}:{port}/metrics"
+        host = f"[{address!s}]" if self.address_family == socket.AF_INET6 else str(address)
+        return f"http://{host}:{port}/metrics"
 
 
 class _Handler(BaseHTTPRequestHandler):
     server: MetricsServer
-    timeout = 10
+    timeout = 10  # seconds after which a silent client is disconnected
 
     def do_GET(self) -> None:
-        found = self.path.partition("?")[0] == "/metrics"
-        body = (self.server.metrics() if found else "see /metrics\n").encode()
-        self.send_response(200 if found else 404)
-        self.send_header("Content-Type", CONTENT_TYPE if found else "text/plain")
+        is_metrics_path = self.path.partition("?")[0] == "/metrics"
+        body = (self.server.metrics() if is_metrics_path else "see /metrics\n").encode()
+        self.send_response(200 if is_metrics_path else 404)
+        self.send_header("Content-Type", CONTENT_TYPE if is_metrics_path else "text/plain")
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
         self.wfile.write(body)

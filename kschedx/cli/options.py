@@ -1,4 +1,9 @@
-"""The options that several commands share, each declared once."""
+"""The command-line options that several commands share, each declared once.
+
+A single option is a type alias, which a command uses as the annotation of a parameter, as in
+`namespace: Namespace`. Related options form a group, which is a named tuple such as `Sources`. The
+decorator `with_groups` lets a command take a whole group as one parameter.
+"""
 
 import enum
 import functools
@@ -19,6 +24,7 @@ VERBOSE = "kschedx.verbose"
 
 Result = TypeVar("Result")
 
+# Each of these declares an option in one section of --help.
 cluster_option = functools.partial(typer.Option, rich_help_panel="Cluster options")
 namespace_option = functools.partial(cluster_option, "--namespace", "-n", metavar="NAME")
 scheduler_option = functools.partial(typer.Option, rich_help_panel="Scheduler options")
@@ -55,6 +61,7 @@ class SimulationFailsOn(enum.StrEnum):
 
 
 def _remember_verbose(context: typer.Context, value: bool) -> bool:
+    """Record `-v` in typer's context, where the handler of internal errors can find it."""
     if value:
         context.ensure_object(dict)[VERBOSE] = True
     return value
@@ -259,7 +266,10 @@ class DryRunOption(enum.StrEnum):
 
 
 class AskingOptions(NamedTuple):
-    """Options that let kschedx ask a live cluster about a change. Only a command line has them."""
+    """Options that let kschedx send further requests about a change to a live cluster.
+
+    They can be set only on the command line, and not by an agent that calls an MCP tool.
+    """
 
     dry_run: Annotated[
         DryRunOption,
@@ -283,11 +293,15 @@ class AskingOptions(NamedTuple):
         return self.dry_run is DryRunOption.SERVER
 
     def refuse(self, others: Mapping[str, object]) -> None:
-        """Raise UsageError if one of them is given, and one of these other options has a value."""
-        other = next((name for name, value in others.items() if value), None)
-        if other and (self.asks_server or self.read_keys):
-            own = "--dry-run=server" if self.asks_server else "--read-keys"
-            raise UsageError("options-contradict", f"{own} cannot be used with {other}")
+        """Raise UsageError if --dry-run=server or --read-keys is used with a conflicting option.
+
+        `others` maps the name of each conflicting option to its value, which is falsy if the user
+        has not given that option.
+        """
+        conflicting = next((name for name, value in others.items() if value), None)
+        if conflicting and (self.asks_server or self.read_keys):
+            option = "--dry-run=server" if self.asks_server else "--read-keys"
+            raise UsageError("options-contradict", f"{option} cannot be used with {conflicting}")
 
 
 class AutoscalerOptions(NamedTuple):
@@ -377,7 +391,7 @@ class RenderingOptions(NamedTuple):
 
     @property
     def needs_repository(self) -> bool:
-        """Whether an option is set that has a meaning only for a repository."""
+        """Whether any option other than --download is set. Those only apply to a repository."""
         return self._replace(download=False) != RenderingOptions()
 
 
@@ -407,20 +421,21 @@ def with_groups(command: Callable[..., Result]) -> Callable[..., Result]:
     }
 
     @functools.wraps(command)
-    def called(**options: Any) -> Result:
+    def wrapper(**options: Any) -> Result:
         for name, group in groups.items():
             options[name] = _take_group(group, options)
         return command(**options)
 
-    parameters = [
-        single
-        for name, parameter in signature.parameters.items()
-        for single in (_field_parameters(groups[name]) if name in groups else (parameter,))
-    ]
-    # typer reads both.
-    called.__signature__ = signature.replace(parameters=parameters)  # type: ignore[attr-defined]
-    called.__annotations__ = {single.name: single.annotation for single in parameters}
-    return called
+    parameters: list[inspect.Parameter] = []
+    for name, parameter in signature.parameters.items():
+        if name in groups:
+            parameters.extend(_field_parameters(groups[name]))
+        else:
+            parameters.append(parameter)
+    # typer reads both the signature and the annotations.
+    wrapper.__signature__ = signature.replace(parameters=parameters)  # type: ignore[attr-defined]
+    wrapper.__annotations__ = {parameter.name: parameter.annotation for parameter in parameters}
+    return wrapper
 
 
 def _is_group(annotation: Any) -> bool:
@@ -439,6 +454,7 @@ def _take_group(group: Any, options: dict[str, Any]) -> Any:
 
 
 def _field_parameters(group: Any) -> Iterator[inspect.Parameter]:
+    """Yield a keyword parameter for each field of `group`, and of the groups nested in it."""
     for name, annotation in inspect.get_annotations(group).items():
         if _is_group(annotation):
             yield from _field_parameters(annotation)
@@ -452,15 +468,18 @@ def _field_parameters(group: Any) -> Iterator[inspect.Parameter]:
 
 
 _TEN_WHOLE_DIGITS: Final = lazy_compile(r"(?<![0-9.])[0-9]{10}")
+"""Matches a number with ten or more digits before its decimal point, which is too large."""
 
 
 def parse_duration_option(text: str) -> float | None:
     """Parse "30s", "500ms", "1h30m" or "90" into seconds. Return None for 0, meaning no limit.
 
-    Raises UsageError.
+    Raises UsageError if the text is not a duration.
     """
-    written = f"{text.strip()}s" if text.strip().isdecimal() else text.strip()
-    seconds = None if _TEN_WHOLE_DIGITS.search(written) else parse_seconds(written)
+    duration = text.strip()
+    if duration.isdecimal():
+        duration = f"{duration}s"
+    seconds = None if _TEN_WHOLE_DIGITS.search(duration) else parse_seconds(duration)
     if seconds is None:
         raise UsageError(
             "not-a-duration", f"{text!r} is not a duration", hint="use a value like 30s, 2m or 1h"

@@ -1,4 +1,7 @@
-"""`kschedx preempt`, which shows whether preemption can help a pod."""
+"""`kschedx preempt`, which shows whether a Pending pod could get a node by evicting others.
+
+This module has the options and writes the output. `kschedx.answers.preempt` computes the report.
+"""
 
 from typing import Annotated
 
@@ -62,8 +65,9 @@ def preempt(
     snapshot, setup = read(
         sources, display, namespace=namespace, events=Events.ASKED, preemptor=pod
     )
+    # These imports are slow, and --help and usage errors do not need them.
     from kschedx.answers.preempt import PreemptQuestion
-    from kschedx.answers.preempt import preempt as answer
+    from kschedx.answers.preempt import preempt as build_report
     from kschedx.output.render.text.preempt import render_preempt
     from kschedx.output.reports.cards.preempt import preempt_card
 
@@ -73,13 +77,15 @@ def preempt(
         namespace,
         priority_class or "",
         with_fixes=fix is not None or not no_fixes,
+        # A terminal gets the first lines of the answer while the search for fixes goes on.
         on_settled=writer.on_settled(preempt_card, fix),
     )
     with writer.progress("replaying"):
-        report = add_cluster_options(answer(snapshot, question, setup), sources)
+        report = add_cluster_options(build_report(snapshot, question, setup), sources)
     if fix is not None:
         write_fix(report, fix, output, repeatable_arguments())
     else:
         writer.write(report, render_preempt)
+    # `winners` are the nodes that the pod would get without preemption.
     lacks_room = report.has_pending_pod and not report.winners
     return EXIT_FINDING if exit_code and lacks_room else 0

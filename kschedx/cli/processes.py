@@ -1,4 +1,8 @@
-"""Runs work in forked processes, because one Python process uses only one core."""
+"""Runs work in forked processes, because one Python process uses only one core.
+
+Commands use this for large jobs with independent parts, such as simulating the drain of each node.
+A forked child already has the cluster's objects in its memory, so only the results are pickled.
+"""
 
 from __future__ import annotations
 
@@ -18,33 +22,37 @@ from kschedx.base.words import OnProgress
 def map_in_processes(
     work: Work[Part, Result], parts: Sequence[Part], on_progress: OnProgress
 ) -> list[Result]:
-    """Run `work` on all parts in forked processes, and return the results in order.
+    """Run `work` on all parts in parallel, and return the results in the order of the parts.
 
-    If a child process fails, its parts are run again in this process, so that the error can be
-    reported.
+    This process is worker 0, and the other workers are its children. With 3 workers, worker 1 gets
+    the parts 1, 4, 7 and so on. If a child fails, its parts are run again in this process, so that
+    the error can be reported.
     """
-    workers = min(len(parts), _processors())
-    copies: list[tuple[int, IO[bytes]]] = []
+    worker_count = min(len(parts), _processors())
+    children: list[tuple[int, IO[bytes]]] = []
     results: dict[int, Result] = {}
 
-    def on_own_progress(what: str, done: int, total: int) -> None:
-        on_progress(what, min(workers * done, total), total)  # the copies are about as fast
+    def on_parent_progress(what: str, done: int, total: int) -> None:
+        # The children report no progress. Assume that they are about as fast as the parent.
+        on_progress(what, min(worker_count * done, total), total)
 
     try:
-        with suppress(OSError):  # a container may limit its processes
-            for number in range(1, workers):
-                copies.append(_fork_worker(work, parts[number::workers]))
-        for index in range(0, len(parts), workers):
-            results[index] = work(parts[index], on_own_progress)
-        for number, (_, pipe) in enumerate(copies, start=1):
-            with suppress(EOFError, pickle.UnpicklingError):  # the copy has failed
-                found = pickle.load(pipe)
-                results.update(zip(range(number, len(parts), workers), found, strict=True))
+        with suppress(OSError):  # a container may limit the number of processes
+            for worker in range(1, worker_count):
+                children.append(_fork_worker(work, parts[worker::worker_count]))
+        for index in range(0, len(parts), worker_count):
+            results[index] = work(parts[index], on_parent_progress)
+        for worker, (_, pipe) in enumerate(children, start=1):
+            with suppress(EOFError, pickle.UnpicklingError):  # the child has failed
+                child_results = pickle.load(pipe)
+                indexes = range(worker, len(parts), worker_count)
+                results.update(zip(indexes, child_results, strict=True))
     finally:
-        for pid, pipe in copies:
+        for pid, pipe in children:
             pipe.close()
             os.kill(pid, signal.SIGKILL)
             os.waitpid(pid, 0)
+    # A part has no result yet if its child has failed or could not be started.
     return [
         results[index] if index in results else work(part, on_progress)
         for index, part in enumerate(parts)
@@ -61,23 +69,25 @@ def _processors() -> int:
 
 def _fork_worker(work: Work[Any, Any], parts: Sequence[Any]) -> tuple[int, IO[bytes]]:
     """Fork a worker, and return its process ID and the pipe to which it writes its results."""
-    original = os.getpid()
+    parent_pid = os.getpid()
 
-    def end_with_original(what: str, done: int, total: int) -> None:
-        if os.getppid() != original:  # nobody waits for the results
+    def exit_if_orphaned(what: str, done: int, total: int) -> None:
+        """Serve as the child's progress callback, and stop the child if its parent has died."""
+        if os.getppid() != parent_pid:
             raise SystemExit
 
-    reading, writing = os.pipe()
+    read_fd, write_fd = os.pipe()
     with warnings.catch_warnings():
-        # Python 3.12 warns of threads. Ours draw progress or serve clients, which no copy does.
+        # Python 3.12 warns if a process with threads forks. Our threads draw the progress bar or
+        # serve clients, and a child does neither.
         warnings.simplefilter("ignore", DeprecationWarning)
         pid = os.fork()
     if pid == 0:
         try:
-            os.close(reading)  # so that writing fails if this process has ended
-            with os.fdopen(writing, "wb") as pipe:
-                pickle.dump([work(part, end_with_original) for part in parts], pipe)
+            os.close(read_fd)  # so that a write fails, and does not block, if the parent has died
+            with os.fdopen(write_fd, "wb") as pipe:
+                pickle.dump([work(part, exit_if_orphaned) for part in parts], pipe)
         finally:
-            os._exit(0)  # without what this process does at its end
-    os.close(writing)
-    return pid, os.fdopen(reading, "rb")
+            os._exit(0)  # the child must not run the parent's cleanup or flush its buffers
+    os.close(write_fd)
+    return pid, os.fdopen(read_fd, "rb")

@@ -1,4 +1,8 @@
-"""A progress bar in the terminal, or lines in a log, shown only if the wait is long."""
+"""A progress bar in the terminal, or lines in a log, shown only if the wait is long.
+
+A command wraps each slow step in `progress_bar`. The step may then call the yielded function, as in
+`on_progress("pods", 300, 1200)`, to show "300 of 1,200". A total of 0 means that it is unknown.
+"""
 
 from __future__ import annotations
 
@@ -17,6 +21,7 @@ _FLICKER_SECONDS: Final = 0.2
 LOG_SECONDS: Final = 30.0
 """Seconds between two lines of progress in a log."""
 _BEGAN: Final = time.monotonic()
+"""The time at which this module was imported, which counts as the start of the command."""
 
 
 @contextmanager
@@ -26,10 +31,11 @@ def progress_bar(
     """Show a progress bar during the `with` block, if the stream is a terminal.
 
     `doing` is a label, such as "reading files". It is shown with the elapsed time, even if the
-    block reports no progress. With `in_logs`, any other stream gets a line now and then.
+    block reports no progress. With `in_logs`, a stream that is not a terminal gets a line every
+    `LOG_SECONDS`.
     """
     if in_logs and not quiet and not stream.isatty():
-        yield from _log_lines(stream, doing)
+        yield from _log_progress(stream, doing)
         return
     if quiet or not stream.isatty():
         yield lambda what, done, total: None
@@ -50,9 +56,9 @@ def progress_bar(
     lock = threading.Lock()
     finished = False
 
-    def start() -> None:
+    def show_bar() -> None:
         with lock:
-            if not finished:
+            if not finished:  # the timer may fire just as the block ends
                 progress.start()
 
     def on_progress(what: str, done: int, total: int) -> None:
@@ -60,12 +66,13 @@ def progress_bar(
             if what not in tasks:
                 tasks[what] = progress.add_task(what, total=None, count="")
         count = f"{done:,} of {total:,}" if total else f"{done:,}"
-        # A total of None would leave the last one.
+        # An unknown total is passed as 0, because with None rich would keep the previous total.
         progress.update(
             tasks[what], completed=done, total=total, visible=done != total, count=count
         )
 
-    timer = threading.Timer(max(_BEGAN + QUIET_SECONDS - time.monotonic(), _FLICKER_SECONDS), start)
+    quiet_seconds_left = _BEGAN + QUIET_SECONDS - time.monotonic()
+    timer = threading.Timer(max(quiet_seconds_left, _FLICKER_SECONDS), show_bar)
     timer.daemon = True
     timer.start()
     try:
@@ -77,7 +84,8 @@ def progress_bar(
             progress.stop()
 
 
-def _log_lines(stream: TextIO, doing: str) -> Iterator[OnProgress]:
+def _log_progress(stream: TextIO, doing: str) -> Iterator[OnProgress]:
+    """Yield a progress callback once, and write a line every `LOG_SECONDS` until resumed."""
     finished = threading.Event()
     count = ""
 

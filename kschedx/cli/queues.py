@@ -1,4 +1,7 @@
-"""`kschedx queues`, which shows the share and the usage of each queue."""
+"""`kschedx queues`, which shows the share and the usage of the queues of Volcano and Kueue.
+
+This module has the options and writes the output. `kschedx.answers.queues` computes the report.
+"""
 
 import sys
 
@@ -30,16 +33,18 @@ def queues(
       kschedx queues -f example:gang
       kschedx queues -f example:kueue
     """
+    # Files may have only Kueue's objects, so whether they need nodes is decided after reading them.
     need = Input.NOTHING if sources.filenames else Input.REPLAY
     snapshot, setup = read(sources, display, namespace=namespace, need=need, with_operators=False)
-    from kschedx.answers.queues import queues as answer
+    from kschedx.answers.queues import queues as build_report
     from kschedx.model.api.kueue import ClusterQueue
     from kschedx.output.render.text.queues import render_queues
 
-    if not snapshot.all(ClusterQueue):  # Kueue does not look at nodes
+    # Volcano's shares depend on the nodes, but Kueue's quotas do not.
+    if not snapshot.all(ClusterQueue):
         require_nodes(snapshot, sources)
     with progress_bar(sys.stderr, "replaying", quiet=display.quiet) as on_progress:
-        report = answer(snapshot, setup, on_progress, namespace)
+        report = build_report(snapshot, setup, on_progress, namespace)
     report = add_cluster_options(report, sources)
     write_report(report, render_queues, output, display, source=setup.source)
     return 0

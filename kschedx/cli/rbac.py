@@ -15,6 +15,7 @@ def rbac() -> None:
       kschedx rbac | kubectl apply -f -
     """
     package = Path(__file__).parents[1]
-    # An installed package has the file inside, a checkout has it in the manual.
-    places = package / "rbac.yaml", package.parent / "docs" / "rbac.yaml"
-    sys.stdout.write(next(path for path in places if path.is_file()).read_text(encoding="utf-8"))
+    # An installed package contains the file. A git checkout has it in the folder docs.
+    candidates = package / "rbac.yaml", package.parent / "docs" / "rbac.yaml"
+    manifest = next(path for path in candidates if path.is_file())
+    sys.stdout.write(manifest.read_text(encoding="utf-8"))

@@ -1,4 +1,11 @@
-"""Reads the snapshot and sets up the schedulers, according to a command's options."""
+"""Reads the cluster that a command's options select, and sets up the schedulers to replay.
+
+Nearly every command begins with `read`. It returns a `Snapshot`, which holds the objects from files
+or from a live cluster, and a `Setup`, which holds the schedulers and their settings. The what-if
+options `--with FILE` and `--without pod/prod/low` add objects to the snapshot or remove some.
+
+Most imports are inside the functions, so that importing a command stays fast.
+"""
 
 import enum
 import math
@@ -30,7 +37,7 @@ if TYPE_CHECKING:
 
 
 class Input(enum.Enum):
-    """The objects that a command requires in the snapshot."""
+    """The objects without which a command cannot work."""
 
     NOTHING = enum.auto()
     PODS = enum.auto()
@@ -75,14 +82,30 @@ def read(
 ) -> "tuple[Snapshot, Setup]":
     """Read the cluster and set up its schedulers. Print the snapshot's notes to stderr.
 
-    `namespace` and `target` say what the user asks about, such as "prod" and "deploy/web". Pass
-    `live` to reuse a live cluster that is already selected. Operators' resources are read from it
-    `with_operators`; for `Input.PODS`, only if the target is one. For `with_head_start`, see
-    `HeadStart`. Only a command that `takes_excerpts` accepts objects with unknown fields. An
-    `assumed` cluster is used instead of reading one. `on_raw` gets the snapshot before defaults
-    and admission, for `read_with_without`. Controllers react to --with and --without
-    `with_reactions`. A command that `writes` manifests compares them with objects of any kind.
-    For `preemptor`, see `EventScope`. Raises KschedxError if an option or the input cannot be used.
+    Args:
+        sources: The options that select the files or the cluster, and the scheduler.
+        display: The options that control notes and progress bars.
+        autoscaler: The options for simulated autoscalers; None for their defaults.
+        namespace: The namespace that the user asks about.
+        target: The object that the user asks about, such as "deploy/web".
+        need: The objects that must be readable.
+        events: The Events to read from a live cluster.
+        live: A live cluster that is already selected, to reuse.
+        with_operators: Whether to read the custom resources of operators from a live cluster.
+            With `Input.PODS` this is ignored: they are read if `target` is such a resource.
+        with_head_start: Whether to index the pods of a live cluster while they still arrive.
+        takes_excerpts: Whether to accept objects of which some fields are unknown, such as those
+            from the pasted output of `kubectl get pods`.
+        with_reactions: Whether to simulate how controllers react to --with and --without.
+        preemptor: The target of `kschedx preempt`, so that the Events of its victims can be read.
+        writes: Whether the command simulates applying manifests. These may be of any kind, so the
+            files' objects of kinds that kschedx has no type for are kept for comparison.
+        assumed: An invented cluster to use instead of reading one, for --no-cluster.
+        on_raw: Called with the snapshot before defaults and admission are applied, which is what
+            `read_with_without` needs.
+
+    Raises:
+        KschedxError: An option or the input cannot be used.
     """
     from kschedx.base.record import replace
     from kschedx.model.api.pod import Pod
@@ -91,30 +114,35 @@ def read(
     from kschedx.replay.apiserver.with_without import apply_with_without
 
     live = live or LiveCluster(sources)
-    added = sources.with_files or ()
-    refuse_stdin_twice((*(sources.filenames or ()), *added))
-    request = _request(sources)
-    default = namespace or live.namespace or "default"
-    without = [parse_object_name(text, default) for text in sources.without or ()]
-    limit = max_bytes(sources)
-    head_start = HeadStart(request)
+    added_files = sources.with_files or ()
+    refuse_stdin_twice((*(sources.filenames or ()), *added_files))
+    scheduler_choice = _scheduler_choice(sources)
+    default_namespace = namespace or live.namespace or "default"
+    without = [parse_object_name(text, default_namespace) for text in sources.without or ()]
+    size_limit = max_bytes(sources)
+    head_start = HeadStart(scheduler_choice)
     if assumed is not None:
         _refuse_cluster_options(sources, "--no-cluster")
         base = assumed
     elif sources.filenames:
         _refuse_cluster_options(sources, "-f")
-        with reading_bar(sources.filenames, display, later=added) as on_read:
+        with reading_bar(sources.filenames, display, later=added_files) as on_read:
             base = read_files(
                 sources.filenames,
                 complete=sources.complete,
-                max_bytes=limit,
+                max_bytes=size_limit,
                 namespace=namespace,
                 on_read=on_read,
                 keeps_unread=writes,
             )
     else:
-        tried = () if need is Input.REPLAY else _candidate_namespaces(target, default)
-        scopes = {
+        # A user who may not list all pods can still get an answer from a single namespace, unless
+        # the scheduler has to be replayed.
+        fallback_namespaces = (
+            () if need is Input.REPLAY else _candidate_namespaces(target, default_namespace)
+        )
+        # Each value has the fields of an `EventScope`: namespace, target, everything, preemptor.
+        event_scopes = {
             Events.ASKED: (namespace, target, False, preemptor),
             Events.ALL: (namespace, target, True, preemptor),
         }
@@ -123,29 +151,36 @@ def read(
         base = live.read(
             display,
             _required_kinds(need),
-            tried,
-            scopes.get(events),
+            fallback_namespaces,
+            event_scopes.get(events),
             with_operators=with_operators,
             listener=head_start if with_head_start else None,
         )
     base = _with_required_kinds(base, need)
-    with reading_bar(added, display) as on_read:
-        what_if = apply_with_without(base, added, without, limit, on_read, namespace=default)
+
+    # `base` is the cluster as it was read, and `what_if` is that after --with and --without.
+    with reading_bar(added_files, display) as on_read:
+        what_if = apply_with_without(
+            base, added_files, without, size_limit, on_read, namespace=default_namespace
+        )
     if not takes_excerpts:
         _require_whole_objects(what_if)
     if need is Input.REPLAY:
         require_nodes(what_if, sources)
     on_raw(what_if)
-    removed = [base.get(Pod, key) for kind, key in without if kind is Pod]
+    removed_pods = [base.get(Pod, key) for kind, key in without if kind is Pod]
     with progress_bar(sys.stderr, "applying defaults", quiet=display.quiet):
-        snapshot, setup = _prepare(what_if, filter(None, removed), request)
+        snapshot, setup = _apply_defaults_and_set_up(
+            what_if, filter(None, removed_pods), scheduler_choice
+        )
         source = "" if assumed is not None else _source_name(sources, live, setup.server)
         setup = replace(setup, known_cluster=head_start.view_of(snapshot), source=source)
     setup = replace(setup, read_metrics=live.metrics_reader(base))
     if autoscaler is not None:
         setup = replace(setup, autoscaler=_autoscaler_settings(autoscaler))
-    if with_reactions and (added or without):
-        snapshot, setup = _with_reactions(base, what_if, snapshot, setup)
+    if with_reactions and (added_files or without):
+        snapshot, setup = _simulate_reactions(base, what_if, snapshot, setup)
+
     garbage_collection.resume_after_reading(snapshot)
     if not display.quiet:
         _print_notes(snapshot, verbose=display.verbose)
@@ -157,8 +192,10 @@ def read(
 def read_with_without(
     raw: "Snapshot", sources: Sources, text: str, without: Sequence[str], namespace: str
 ) -> "tuple[Snapshot, Setup]":
-    """Apply `--with` and `--without` to a snapshot of `read`. `text` has the objects, not a path.
+    """Add and remove objects as `--with` and `--without` do, without reading the cluster again.
 
+    `raw` is the snapshot that `read` has passed to `on_raw`. `text` has the objects to add, as YAML
+    or JSON. `without` names the objects to remove, and `namespace` is the default for both.
     Raises KschedxError if the text or a name cannot be used.
     """
     from kschedx.model.api.pod import Pod
@@ -166,7 +203,8 @@ def read_with_without(
     from kschedx.model.snapshot.kinds import parse_object_name
     from kschedx.replay.apiserver.with_without import apply_with_without
 
-    if text and not re.search(r"""\bkind["']?\s*:""", text):  # such as a path or a URL
+    # A text without a `kind` field has no object. The caller may have passed a path or a URL.
+    if text and not re.search(r"""\bkind["']?\s*:""", text):
         raise UsageError(
             "not-objects",
             "with_objects must be Kubernetes objects as YAML or JSON text, each with its kind",
@@ -176,35 +214,47 @@ def read_with_without(
     names = [parse_object_name(name, namespace) for name in without]
     what_if = apply_with_without(raw, added, names, max_bytes(sources), namespace=namespace)
     _require_whole_objects(what_if)
-    removed = (raw.get(Pod, key) for kind, key in names if kind is Pod)
-    snapshot, setup = _prepare(what_if, filter(None, removed), _request(sources))
-    return _with_reactions(raw, what_if, snapshot, setup)
+    removed_pods = (raw.get(Pod, key) for kind, key in names if kind is Pod)
+    snapshot, setup = _apply_defaults_and_set_up(
+        what_if, filter(None, removed_pods), _scheduler_choice(sources)
+    )
+    return _simulate_reactions(raw, what_if, snapshot, setup)
 
 
-def _with_reactions(
+def _simulate_reactions(
     base: "Snapshot", what_if: "Snapshot", prepared: "Snapshot", setup: "Setup"
 ) -> "tuple[Snapshot, Setup]":
+    """Simulate how controllers react to the nodes and workloads that the user has changed.
+
+    `base` and `what_if` are the cluster before and after --with and --without. `prepared` is
+    `what_if` with its defaults, and is returned unchanged if there is nothing to react to.
+    """
     from kschedx.answers.with_without import after_reactions, changed_objects
 
-    versions = changed_objects(base, what_if)
-    return after_reactions(prepared, versions, setup) if versions else (prepared, setup)
+    changes = changed_objects(base, what_if)
+    return after_reactions(prepared, changes, setup) if changes else (prepared, setup)
 
 
 def _source_name(sources: Sources, live: LiveCluster, server: "Release") -> str:
     """Return the context or the files that were read, for the footer of an answer."""
     from kschedx.base.words import join_names, printable
 
-    files = ["standard input" if n == "-" else Path(n).name or n for n in sources.filenames or ()]
+    paths = sources.filenames or ()
+    files = ["standard input" if path == "-" else Path(path).name or path for path in paths]
     name = printable(join_names(files) or live.access.target.shown)
     if server.instead_of:
         name += f" (untested Kubernetes {server.instead_of}, replayed as {server.version})"
     return f"{name}, with your changes" if sources.with_files or sources.without else name
 
 
-def _prepare(
+def _apply_defaults_and_set_up(
     snapshot: "Snapshot", removed: "Iterable[Pod]", request: "SchedulerChoice"
 ) -> "tuple[Snapshot, Setup]":
-    """Apply the API server's defaults and the pods' device claims, and set up the schedulers."""
+    """Apply the API server's defaults and the pods' device claims, and set up the schedulers.
+
+    `removed` are the pods that --without has removed, whose devices become free. `request` has the
+    user's scheduler options.
+    """
     from kschedx.answers.setup import other_names, set_up
     from kschedx.base.record import replace
     from kschedx.model.api.core import ConfigMap
@@ -217,9 +267,11 @@ def _prepare(
     snapshot = release_devices(removed, snapshot)
     snapshot = apply_server_defaults(snapshot, release_of(request, snapshot.version))
     snapshot = create_device_claims(snapshot.never_created(Pod).values(), snapshot)
-    maps = snapshot.all(ConfigMap).values()
-    settings = next((config_map for config_map in maps if config_map.name == VOLCANO_MAP), None)
-    request = replace(request, volcano_settings=settings, other_names=tuple(other_names(snapshot)))
+    config_maps = snapshot.all(ConfigMap).values()
+    volcano_settings = next((item for item in config_maps if item.name == VOLCANO_MAP), None)
+    request = replace(
+        request, volcano_settings=volcano_settings, other_names=tuple(other_names(snapshot))
+    )
     return snapshot, set_up(request, snapshot.version)
 
 
@@ -231,9 +283,9 @@ def _candidate_namespaces(target: str | None, default: str) -> tuple[str, ...]:
     from kschedx.model.snapshot.kinds import find_kind
 
     match (target or "").split("/"):
-        case [_, namespace, _]:
+        case [_, namespace, _]:  # KIND/NAMESPACE/NAME
             return (namespace,)
-        case [first, _]:
+        case [first, _]:  # KIND/NAME or NAMESPACE/POD
             return tuple(dict.fromkeys((default, first))) if find_kind(first) else (first,)
     return (default,)
 
@@ -255,16 +307,16 @@ def reading_bar(
     pipes have been read. `later` lists the paths that will be read after this step. If one of them
     is a pipe, no bar is shown at all.
     """
-    pipes = set(filter(_is_pipe, (*paths, *later)))
+    unread_pipes = set(filter(_is_pipe, (*paths, *later)))
     bar = progress_bar(sys.stderr, "reading files", quiet=display.quiet or not paths)
     with ExitStack() as stack:
 
         def on_read(path: str) -> None:
-            if pipes == {path}:
+            if unread_pipes == {path}:  # the last pipe has been read
                 stack.enter_context(bar)
-            pipes.discard(path)
+            unread_pipes.discard(path)
 
-        if not pipes:
+        if not unread_pipes:
             stack.enter_context(bar)
         yield on_read
 
@@ -273,7 +325,7 @@ def _is_pipe(path: str) -> bool:
     """Return whether the path is standard input ("-") or a special file, such as a pipe."""
     try:
         mode = stat.S_IFIFO if path == "-" else Path(path).stat().st_mode
-    except (OSError, ValueError):  # reading reports it
+    except (OSError, ValueError):  # the error is reported when the path is read
         return False
     return not (stat.S_ISREG(mode) or stat.S_ISDIR(mode))
 
@@ -329,13 +381,18 @@ def refuse_stdin_twice(paths: Sequence[str]) -> None:
         )
 
 
-def _refuse_cluster_options(sources: Sources, other: str) -> None:
-    """Raise UsageError if an option for live clusters is combined with another source."""
-    given = {name: getattr(sources, name) for name in ("context", "kubeconfig", "request_timeout")}
-    for name, value in (given | sources.kubectl._asdict()).items():
-        if value not in (None, False, (), []) and name != "kuberc":  # it names no cluster
+def _refuse_cluster_options(sources: Sources, other_option: str) -> None:
+    """Raise UsageError if an option for a live cluster, such as --context, is given.
+
+    `other_option` is the option that selects another input, such as "-f".
+    """
+    values = {name: getattr(sources, name) for name in ("context", "kubeconfig", "request_timeout")}
+    values |= sources.kubectl._asdict()
+    for name, value in values.items():
+        is_given = value not in (None, False, (), [])
+        if is_given and name != "kuberc":  # --kuberc has kubectl's preferences, not a cluster
             option = name.rstrip("_").replace("_", "-")
-            raise UsageError("options-contradict", f"--{option} cannot be used with {other}")
+            raise UsageError("options-contradict", f"--{option} cannot be used with {other_option}")
 
 
 def require_nodes(snapshot: "Snapshot", sources: Sources) -> None:
@@ -356,13 +413,17 @@ def require_nodes(snapshot: "Snapshot", sources: Sources) -> None:
 
 
 def _require_whole_objects(snapshot: "Snapshot") -> None:
-    """Raise KschedxError if fields are unknown. Only `why` has a recorded message to go by."""
+    """Raise KschedxError if the input lacks fields of an object, as pasted kubectl output does.
+
+    Only `kschedx why` can use such input, because it can explain the message that the scheduler
+    has recorded on a pod.
+    """
     if snapshot.unknown:
-        place = next(iter(snapshot.unknown))
+        kind, key = next(iter(snapshot.unknown))
         raise KschedxError(
             "fields-not-read",
-            f"{snapshot.sources[place]}: not checked: this text lacks fields of "
-            f"{place[0].kind_name} {place[1]} that the command needs",
+            f"{snapshot.sources[kind, key]}: not checked: this text lacks fields of "
+            f"{kind.kind_name} {key} that the command needs",
             hint="kschedx why reads such text; for this command, use kschedx snapshot or "
             "kubectl get -o json",
         )
@@ -373,6 +434,7 @@ def _require_kinds(snapshot: "Snapshot", need: Input) -> None:
     for kind in _required_kinds(need):
         if kind.kind_name in snapshot.unread:
             raise KschedxError(
+                # A snapshot from files has no context namespace.
                 "essential-unread" if snapshot.context_namespace is None else "forbidden",
                 f"no {kind.kind_name.lower()}s were read, because listing them was forbidden",
                 hint=RIGHTS_HINT,
@@ -380,6 +442,7 @@ def _require_kinds(snapshot: "Snapshot", need: Input) -> None:
 
 
 def _with_required_kinds(snapshot: "Snapshot", need: Input) -> "Snapshot":
+    """Check that the needed kinds were read. For a replay, infer the missing ReplicaSets."""
     from kschedx.model.cluster.missing_owners import with_implied_replica_sets
 
     _require_kinds(snapshot, need)
@@ -390,10 +453,10 @@ def stated_release(sources: Sources) -> "Release":
     """Return the release of Kubernetes that the options select if no cluster is read."""
     from kschedx.replay.schedulers.factory import release_of
 
-    return release_of(_request(sources), None)
+    return release_of(_scheduler_choice(sources), None)
 
 
-def _request(sources: Sources) -> "SchedulerChoice":
+def _scheduler_choice(sources: Sources) -> "SchedulerChoice":
     """Return the scheduler settings that the command-line options select.
 
     Raises KschedxError if a setting is invalid or not supported.
@@ -406,7 +469,7 @@ def _request(sources: Sources) -> "SchedulerChoice":
         try:
             parse_release(sources.k8s_version, oldest=OLDEST_TYPED)
         except KschedxError as error:
-            error.exit_code = EXIT_USAGE
+            error.exit_code = EXIT_USAGE  # the fault is in the option, and not in the cluster
             raise
     path = sources.scheduler_config
     configuration = None
@@ -424,6 +487,7 @@ def _print_notes(snapshot: "Snapshot", *, verbose: bool) -> None:
 
 
 def _print_details(snapshot: "Snapshot", setup: "Setup") -> None:
+    """Print for --verbose what was read, what was not, and which scheduler is replayed."""
     counts = {kind.kind_name: len(items) for kind, items in snapshot.objects.items() if items}
     objects = ", ".join(f"{count} {kind}" for kind, count in sorted(counts.items()))
     version = snapshot.version or "unknown"
@@ -443,7 +507,7 @@ def parse_gates(texts: Sequence[str]) -> dict[str, bool]:
     for part in ",".join(texts).split(","):
         name, _, value = (word.strip() for word in part.partition("="))
         if not part:
-            continue  # upstream ignores extra commas
+            continue  # kube-scheduler ignores extra commas too
         if not name or value.lower() not in ("true", "false"):
             raise UsageError(
                 "not-a-feature-gate",

@@ -1,4 +1,8 @@
-"""Rereads the cluster for long-running commands, such as `watch` and `mcp`."""
+"""Rereads the cluster for the long-running commands `watch` and `mcp`.
+
+The input is a live cluster or the files of `-f`. The modification times of files show whether
+reading them again is worthwhile.
+"""
 
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
@@ -43,16 +47,22 @@ class Rereader:
         self._autoscaler = autoscaler
         self._cluster = LiveCluster(sources)
         self._asking = asking or AskingOptions()
-        with suppress(KschedxError):  # reading reports it
-            self.name  # noqa: B018 - the context is that of the start, not of the first question
-        self._read: tuple[_FileState, ...] | None = None
+        # Load the kubeconfig now, so that a later `kubectl config use-context` does not switch the
+        # cluster. If that fails, the first read reports the error.
+        with suppress(KschedxError):
+            self.name  # noqa: B018 - the property loads and caches the kubeconfig
+        self._states_at_last_read: tuple[_FileState, ...] | None = None
         self.source = ""
         """What was read last, such as "context prod" or "cluster.json"."""
 
     def ask(
         self, snapshot: "Snapshot", find_writes: "Callable[[Snapshot], Sequence[Write]]"
     ) -> "Snapshot":
-        """Return the snapshot with what the command line allows to ask about a change."""
+        """Return the snapshot with the API server's answers for --dry-run=server and --read-keys.
+
+        `find_writes` returns the objects that the simulated change would write. Without those
+        options, the snapshot is returned unchanged.
+        """
         return self._cluster.ask(
             self._asking, snapshot, find_writes, self._display._replace(quiet=True)
         )
@@ -73,7 +83,7 @@ class Rereader:
     @property
     def changed(self) -> bool:
         """Whether the input may have changed since the last read. Always true for a cluster."""
-        return self.live or self._read != self._states()
+        return self.live or self._states_at_last_read != self._file_states()
 
     def read(
         self,
@@ -85,12 +95,15 @@ class Rereader:
     ) -> "tuple[Snapshot, Setup]":
         """Read the cluster again, and return its snapshot and the scheduler setup.
 
+        The parameters are those of `kschedx.cli.reading.read`.
+
         The snapshot's notes are printed only on the first read. Callers should drop the previous
         snapshot first, so that its memory can be freed. Raises KschedxError if the input cannot be
         read.
         """
         garbage_collection.free_old_snapshots()
-        states = self._states()
+        # Taken before the read, so that a file that changes meanwhile is read again next time.
+        states = self._file_states()
         snapshot, setup = read(
             self.sources,
             self._display,
@@ -102,11 +115,12 @@ class Rereader:
             live=self._cluster,
             on_raw=on_raw,
         )
-        self._read, self.source = states, setup.source
+        self._states_at_last_read = states
+        self.source = setup.source
         self._display = self._display._replace(quiet=True, verbose=False)
         return snapshot, setup
 
-    def _states(self) -> tuple[_FileState, ...]:
+    def _file_states(self) -> tuple[_FileState, ...]:
         names = (*self._files, *self._with_files)
         return tuple(state for name in names for state in _states_below(Path(name)))
 
@@ -117,9 +131,10 @@ def _states_below(path: Path) -> Iterator[_FileState]:
     Nothing is yielded if the path does not exist on disk. That is the case for bundled examples,
     such as "example:gang".
     """
-    for each in (path, *(sorted(path.rglob("*")) if path.is_dir() else ())):
+    contents = sorted(path.rglob("*")) if path.is_dir() else []
+    for entry in (path, *contents):
         try:
-            state = each.stat()
+            status = entry.stat()
         except OSError:
             continue
-        yield str(each), state.st_mtime_ns, state.st_size
+        yield str(entry), status.st_mtime_ns, status.st_size

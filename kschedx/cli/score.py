@@ -1,4 +1,7 @@
-"""`kschedx score`, which shows which node the scheduler would choose."""
+"""`kschedx score`, which shows which node the scheduler would choose for a pod.
+
+This module has the options and writes the output. `kschedx.answers.score` computes the report.
+"""
 
 import sys
 from typing import Annotated
@@ -40,10 +43,10 @@ def score(
       kschedx score prod/api-7 --top 3 -f cluster.json
     """
     snapshot, setup = read(sources, display, namespace=namespace, with_operators=False)
-    from kschedx.answers.score import score as answer
+    from kschedx.answers.score import score as build_report
     from kschedx.output.render.text.score import render_score
 
     with progress_bar(sys.stderr, "replaying", quiet=display.quiet):
-        report = answer(snapshot, pod, namespace, setup).top(top)
+        report = build_report(snapshot, pod, namespace, setup).top(top)
     write_report(report, render_score, output, display, source=setup.source)
     return 0

@@ -1,4 +1,9 @@
-"""Lets the commands of a script use helm and kustomize, whose code loads only when they do."""
+"""Gives a simulated script access to helm, to kustomize and to kubectl's preferences.
+
+`kschedx try` simulates commands such as `helm upgrade web ./chart` or `kubectl apply -k prod/`, and
+needs to know which objects they would apply. The script's parser calls the methods of
+`ScriptPrograms` for that. The code for each program is imported only if a script uses the program.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +21,10 @@ if TYPE_CHECKING:
 
 
 class ScriptPrograms:
-    """The readers for `helm`, for `-k` and for kubectl's preferences in one script."""
+    """The readers for `helm`, for `kubectl -k` and for kubectl's preferences in one script.
+
+    `may_download` is the option --download, which allows remote charts and bases.
+    """
 
     def __init__(self, sources: Sources, *, may_download: bool = False) -> None:
         self._sources = sources
@@ -24,6 +32,7 @@ class ScriptPrograms:
 
     @cached_property
     def _workstation(self) -> Workstation:
+        """The access to the user's files, and to the installed helm and kustomize."""
         from kschedx.model.repository.workstation import Workstation
 
         return Workstation(may_download=self._may_download)
@@ -35,9 +44,14 @@ class ScriptPrograms:
         return HelmReader(self._workstation)
 
     def helm(self, line: Line) -> Script:
+        """Parse one `helm` line of the script. Raises UnreadableError.
+
+        If kschedx reads a live cluster, helm may then read its installed releases too.
+        """
         sources = self._sources
         script = self._helm_reader.read(line)
-        # With --server, --as and the like, helm might reach another cluster than kschedx does.
+        # helm is given only the context and the kubeconfig. With --server, --as and the like, it
+        # might therefore reach another cluster than kschedx does.
         if not sources.filenames and sources.kubectl == KubectlOptions():
             self._workstation.connect(
                 sources.context or script.context, sources.kubeconfig or script.kubeconfig
@@ -55,6 +69,7 @@ class ScriptPrograms:
         return command_defaults(self._sources.kubectl.kuberc or "")
 
     def kustomization(self, folder: str) -> list[dict[str, Any]]:
+        """Return the objects that kustomize builds from a folder. Raises UnreadableError."""
         from kschedx.changes.deploy.errors import UnreadableError
         from kschedx.model.api.release import DEFAULT, parse_release
         from kschedx.model.repository.problems import NotRenderedError

@@ -1,4 +1,9 @@
-"""`kschedx simulate-drain`, which checks whether nodes can be drained."""
+"""`kschedx simulate-drain`, which checks whether `kubectl drain` would finish.
+
+The command takes the options of `kubectl drain`, so that a user can paste them. This module turns
+them into a `DrainPlan` and writes the output, and `kschedx.answers.drain` runs the simulation. The
+functions below the command also serve other commands that take nodes.
+"""
 
 import functools
 import math
@@ -113,7 +118,7 @@ def simulate_drain(
             "--each", help="Drain each node on its own, and list what blocks and what goes down."
         ),
     ] = False,
-    # So that a kubectl command can be pasted. They do not change what a real drain would do.
+    # These two options are accepted and ignored, so that a kubectl command can be pasted.
     _dry_run: Annotated[str, typer.Option("--dry-run", hidden=True)] = "none",
     _chunk_size: Annotated[int, typer.Option("--chunk-size", hidden=True)] = 500,
     stop_seconds: StopSeconds = None,
@@ -141,9 +146,9 @@ def simulate_drain(
       kschedx simulate-drain --each --ignore-daemonsets
     """
     require_nodes_named(nodes, selector, "simulate-drain", each=each, fix=fix)
-    writing = SimulationOutput(output, details, fix, strictness_of(fail_on, accept), display)
-    writing.validate(no_fixes=no_fixes)
-    seconds = parse_duration_option(timeout) or 0
+    report_output = SimulationOutput(output, details, fix, strictness_of(fail_on, accept), display)
+    report_output.validate(no_fixes=no_fixes)
+    timeout_seconds = parse_duration_option(timeout) or 0
     timing = timing_of(stop_seconds, start_seconds)
     snapshot, setup = read(sources, display, autoscaler, namespace=namespace)
     from kschedx.answers.drain import DrainPlan
@@ -157,55 +162,67 @@ def simulate_drain(
             force=force,
             disable_eviction=disable_eviction,
             grace_period_seconds=grace_period if grace_period >= 0 else None,
-            timeout_seconds=math.ceil(seconds),
+            timeout_seconds=math.ceil(timeout_seconds),
             pod_selector=EVERYTHING if pod_selector is None else parse_selector_text(pod_selector),
             skip_wait_seconds=max(skip_wait_for_delete_timeout, 0),
         ),
         timing=timing,
         fixes=not no_fixes,
     )
+    # simulate-failure takes `--each node`, so users may type that here too. Unless a node is really
+    # called "node", the word then means all nodes.
     if each and nodes == ["node"] and "node" not in named_nodes(snapshot, None, None):
-        nodes = None  # as simulate-failure takes --each node
-    names = named_nodes(snapshot, nodes, selector)
+        nodes = None
+    node_names = named_nodes(snapshot, nodes, selector)
     if not each:
-        return run_drain(snapshot, names, setup, plan, sources, output=writing)
+        return run_drain(snapshot, node_names, setup, plan, sources, output=report_output)
     from kschedx.answers.each_node import EachCase
     from kschedx.cli.processes import map_in_processes
     from kschedx.output.reports.cards.what_if import what_if_card
 
-    writer = writing.writer(snapshot, sources, setup.source)
+    writer = report_output.writer(snapshot, sources, setup.source)
     with writer.progress("simulating") as on_progress:
         on_settled = writer.on_settled(what_if_card, fix)
-        report = EachCase(snapshot, setup, names, map_in_processes, on_progress, on_settled).drains(
-            plan
-        )
-    return writing.write(report, sources, writer)
+        cases = EachCase(snapshot, setup, node_names, map_in_processes, on_progress, on_settled)
+        report = cases.drains(plan)
+    return report_output.write(report, sources, writer)
 
 
 def require_nodes_named(
     nodes: Sequence[str] | None, selector: str | None, command: str, *, each: bool, fix: int | None
 ) -> None:
-    """Raise UsageError unless names, a selector or --each say which nodes are meant."""
-    problem = "use node names or --selector, not both" if nodes and selector else ""
-    if not (nodes or selector or (each and selector is None)):  # an empty one would be every node
-        problem = "no node is named"
+    """Raise UsageError unless node names, a selector or --each say which nodes are meant.
+
+    Also refuse --fix together with --each. `command` is the subcommand to name in the hint.
+    """
+    # An empty selector would match every node, so it does not count, not even with --each.
+    means_all_nodes = each and selector is None
     if each and fix is not None:
         problem = "--fix needs the nodes of one case, and cannot be used with --each"
-    if problem:
-        raise UsageError("options-contradict", problem, hint=f"see kschedx {command} --help")
+    elif not (nodes or selector or means_all_nodes):
+        problem = "no node is named"
+    elif nodes and selector:
+        problem = "use node names or --selector, not both"
+    else:
+        return
+    raise UsageError("options-contradict", problem, hint=f"see kschedx {command} --help")
 
 
 def named_nodes(
     snapshot: "Snapshot", nodes: Sequence[str] | None, selector: str | None
 ) -> tuple[str, ...]:
-    """Return the nodes with these names or labels, or else all. Raises KschedxError."""
+    """Return the names of the given `nodes`, or else of the nodes that match the `selector`.
+
+    Without either, return all nodes. Raises KschedxError, for example if a node does not exist.
+    """
     from kschedx.answers.drain import selected_nodes
     from kschedx.answers.targets import find_node
     from kschedx.model.api.selectors import parse_selector_text
 
     if not nodes:
         return selected_nodes(snapshot, parse_selector_text(selector or ""))
-    return tuple(dict.fromkeys(find_node(snapshot, n.rpartition("/")[2]).name for n in nodes))
+    bare_names = (node.rpartition("/")[2] for node in nodes)  # kubectl also accepts "node/n1"
+    return tuple(dict.fromkeys(find_node(snapshot, name).name for name in bare_names))
 
 
 def run_drain(
@@ -223,6 +240,7 @@ def run_drain(
     from kschedx.output.reports.cards.drain import drain_card
 
     writer = output.writer(snapshot, sources, setup.source)
+    # A terminal gets the first lines of the answer while the search for fixes goes on.
     plan = replace(plan, on_settled=writer.on_settled(drain_card, output.fix))
     with writer.progress("simulating") as on_progress:
         report = simulate(snapshot, nodes, setup, plan, on_progress)

@@ -1,6 +1,11 @@
-"""`kschedx simulate-failure`, which checks whether the workloads survive the loss of nodes."""
+"""`kschedx simulate-failure`, which checks whether the workloads survive the loss of nodes.
 
-from typing import Annotated
+The command has two modes. Given nodes or a selector, it simulates one failure of all those nodes.
+With --each or without arguments, it simulates one failure for each node or zone, and lists the
+results. This module has the options and writes the output.
+"""
+
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
@@ -28,6 +33,9 @@ from kschedx.cli.simulation_output import (
     strictness_of,
     timing_of,
 )
+
+if TYPE_CHECKING:
+    from kschedx.output.reports.what_if import WhatIfReport
 
 
 @with_groups
@@ -88,10 +96,10 @@ def simulate_failure(
       kschedx simulate-failure worker-3 --out-of-service
       kschedx simulate-failure -l topology.kubernetes.io/zone=b
     """
-    is_list = each is not None or (not nodes and selector is None)
-    require_nodes_named(nodes, selector, "simulate-failure", each=is_list, fix=fix)
-    writing = SimulationOutput(output, details, fix, strictness_of(fail_on, accept), display)
-    writing.validate(no_fixes=no_fixes)
+    simulates_each = each is not None or (not nodes and selector is None)
+    require_nodes_named(nodes, selector, "simulate-failure", each=simulates_each, fix=fix)
+    report_output = SimulationOutput(output, details, fix, strictness_of(fail_on, accept), display)
+    report_output.validate(no_fixes=no_fixes)
     timing = timing_of(stop_seconds, start_seconds)
     snapshot, setup = read(sources, display, autoscaler, namespace=namespace)
     from kschedx.answers import failure
@@ -99,8 +107,9 @@ def simulate_failure(
     from kschedx.cli.processes import map_in_processes
     from kschedx.output.reports.cards.what_if import what_if_card
 
-    names = named_nodes(snapshot, nodes, selector)
-    writer = writing.writer(snapshot, sources, setup.source)
+    node_names = named_nodes(snapshot, nodes, selector)
+    writer = report_output.writer(snapshot, sources, setup.source)
+    # A terminal gets the first lines of the answer while the search for fixes goes on.
     on_settled = writer.on_settled(what_if_card, fix)
     plan = failure.FailurePlan(
         out_of_service,
@@ -108,14 +117,13 @@ def simulate_failure(
         fixes=not no_fixes,
         by_zone=failure.selects_zone(selector or ""),
         on_settled=on_settled,
-        all_fixes=writing.shows_all_fixes,
+        all_fixes=report_output.shows_all_fixes,
     )
+    report: WhatIfReport
     with writer.progress("simulating") as on_progress:
-        report = (
-            EachCase(snapshot, setup, names, map_in_processes, on_progress, on_settled).failures(
-                each, plan
-            )
-            if is_list
-            else failure.simulate_failure(snapshot, names, setup, plan)
-        )
-    return writing.write(report, sources, writer)
+        if simulates_each:
+            cases = EachCase(snapshot, setup, node_names, map_in_processes, on_progress, on_settled)
+            report = cases.failures(each, plan)
+        else:
+            report = failure.simulate_failure(snapshot, node_names, setup, plan)
+    return report_output.write(report, sources, writer)

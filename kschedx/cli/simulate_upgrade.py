@@ -1,4 +1,14 @@
-"""`kschedx simulate-upgrade`, which checks whether a rollout or a node upgrade would get stuck."""
+"""`kschedx simulate-upgrade`, which checks whether a rollout or a node upgrade would get stuck.
+
+This module checks the options and selects one of four modes:
+
+- `deploy/web --image web:2` or `--to new.yaml` simulates the rollout of a change.
+- `--all` simulates a restart of each workload in turn.
+- `deploy/web --replicas max` or `--requests cpu=max` searches for the largest value that works.
+- `--nodes pool=workers` simulates the replacement of nodes.
+
+The simulations themselves are in `kschedx.answers`.
+"""
 
 import enum
 import functools
@@ -45,7 +55,9 @@ if TYPE_CHECKING:
     from kschedx.output.reports.upgrade import RolloutList, RolloutReport
 
 MAX: Final = "max"
-_SOUGHT_REQUESTS: Final = (f"cpu={MAX}", f"memory={MAX}")
+"""The word that a user writes instead of a number to ask for the largest value that works."""
+_MAX_REQUESTS: Final = (f"cpu={MAX}", f"memory={MAX}")
+"""The items of --requests that ask for the largest request that works."""
 _change_option = functools.partial(typer.Option, rich_help_panel="Change options")
 _node_option = functools.partial(typer.Option, rich_help_panel="Node options")
 _simulation_option = functools.partial(typer.Option, rich_help_panel="Simulation options")
@@ -200,7 +212,8 @@ def simulate_upgrade(
             "--no-new-pods", help="Ignore pods that might be created during the rollout."
         ),
     ] = False,
-    no_remedies: Annotated[bool, hidden_option("--no-remedies")] = False,  # the former names
+    # These are older spellings of --no-fixes and --no-new-pods, which scripts may still use.
+    no_remedies: Annotated[bool, hidden_option("--no-remedies")] = False,
     no_arrivals: Annotated[bool, hidden_option("--no-arrivals")] = False,
     order: Annotated[
         Order,
@@ -238,39 +251,40 @@ def simulate_upgrade(
     no_fixes = no_fixes or no_remedies
     no_new_pods = no_new_pods or no_arrivals
     timing = timing_of(stop_seconds, start_seconds)
-    writing = SimulationOutput(output, details, fix, strictness_of(fail_on, accept), display)
-    writing.validate(no_fixes=no_fixes)
+    report_output = SimulationOutput(output, details, fix, strictness_of(fail_on, accept), display)
+    report_output.validate(no_fixes=no_fixes)
     if to is None and (base or prune is not None):
         raise _contradiction("--base, --prune and --no-prune need --to")
-    is_max = replicas == MAX or any(f"={MAX}" in text for text in requests or ())
+    seeks_maximum = replicas == MAX or any(f"={MAX}" in text for text in requests or ())
     asking.refuse(
-        {"-f": sources.filenames, "--all": every, "--nodes": node_upgrade.nodes, MAX: is_max}
+        {"-f": sources.filenames, "--all": every, "--nodes": node_upgrade.nodes, MAX: seeks_maximum}
     )
+    has_changes = bool(image or requests or to or replicas is not None)
     if node_upgrade.nodes is not None:
-        if every or target is not None or image or requests or to or replicas is not None:
+        if every or target is not None or has_changes:
             raise _contradiction("--nodes cannot be used with a workload or a change")
         if never_ready or no_new_pods or order is not Order.BOTH:
             raise _contradiction("--never-ready, --no-new-pods and --order are not for --nodes")
         return _upgrade_nodes(
-            node_upgrade, timing, sources, autoscaler, writing, fixes=not no_fixes
+            node_upgrade, timing, sources, autoscaler, report_output, fixes=not no_fixes
         )
     if node_upgrade != NodeUpgrade():
         raise _contradiction("--like, --surge, --max-unavailable and --allocatable need --nodes")
-    changes = bool(image or requests or to or replicas is not None)
-    _check_workload(target, to, every=every, changes=changes, fix=fix)
+    _check_workload(target, to, every=every, has_changes=has_changes, fix=fix)
     namespace = None if all_namespaces else namespace
-    count = parse_replicas(replicas)
-    if is_max:
+    replica_count = parse_replicas(replicas)
+    if seeks_maximum:
         if to is not None or never_ready or fix is not None or order is not Order.BOTH:
             raise _contradiction(f"{MAX} cannot be used with --to, --never-ready, --order or --fix")
-        asked = parse_maximum(image or (), requests or (), replicas)
+        maximum = parse_maximum(image or (), requests or (), replicas)
         return _find_maximum(
-            (target or "", namespace),
-            asked,
+            target or "",
+            namespace,
+            maximum,
             timing=timing,
             sources=sources,
             autoscaler=autoscaler,
-            output=writing,
+            output=report_output,
         )
     refuse_stdin_twice([to or "", *(base or ()), *(sources.filenames or ())])
     live = LiveCluster(sources)
@@ -284,17 +298,19 @@ def simulate_upgrade(
     from kschedx.output.reports.cards.upgrade import rollout_card
     from kschedx.output.reports.settled import ignore_unfinished
 
-    writer = writing.writer(snapshot, sources, setup.source)
-    is_one = not every and to is None  # otherwise, the answer sums up several simulations
+    writer = report_output.writer(snapshot, sources, setup.source)
+    # The beginning of the answer can be shown early only for a single rollout. With --all or --to,
+    # the answer may sum up several simulations.
+    is_single_rollout = not every and to is None
     options = UpgradeOptions(
         timing=timing,
         never_ready=never_ready,
         order=order.value,
         fixes=not no_fixes,
-        all_fixes=writing.shows_all_fixes,
+        all_fixes=report_output.shows_all_fixes,
         new_pods=not no_new_pods,
         spread=map_in_processes,
-        on_settled=writer.on_settled(rollout_card, fix) if is_one else ignore_unfinished,
+        on_settled=writer.on_settled(rollout_card, fix) if is_single_rollout else ignore_unfinished,
     )
     if every:
         with writer.progress("simulating") as on_progress:
@@ -302,13 +318,14 @@ def simulate_upgrade(
                 snapshot, setup, options, namespace, on_progress
             )
     else:
-        place = namespace or snapshot.context_namespace
+        default_namespace = namespace or snapshot.context_namespace
         change = RequestedChange(
             images=[parse_image(text) for text in image or ()],
             requests=[parse_requests(text) for text in requests or ()],
-            replicas=count,
-            to=_read_change(to, base, prune, place, (sources, display)) if to is not None else None,
+            replicas=replica_count,
+            to=_read_change(to, base, prune, default_namespace, sources=sources, display=display),
         )
+        # This contacts the API server only with --dry-run=server or --read-keys.
         snapshot = live.ask(
             asking,
             snapshot,
@@ -317,54 +334,65 @@ def simulate_upgrade(
         )
         with writer.progress("simulating"):
             report = simulate_change(snapshot, setup, (target, namespace), change, options)
-    return writing.write(report, sources, writer)
+    return report_output.write(report, sources, writer)
 
 
 def _read_change(
-    to: str,
+    to: str | None,
     base: Sequence[str] | None,
     prune: bool | None,
     namespace: str | None,
-    options: tuple[Sources, Display],
-) -> "ManifestChange":
+    *,
+    sources: Sources,
+    display: Display,
+) -> "ManifestChange | None":
+    """Read the manifests of --to and --base. Return None if --to is not given.
+
+    `namespace` is the default for objects that state none.
+    """
+    if to is None:
+        return None
     from kschedx.changes.deploy.manifests.plan import ManifestChange
     from kschedx.model.snapshot.files.manifests import read_manifests
 
-    sources, display = options
     with reading_bar((to, *(base or ())), display) as on_read:
         manifests_in = functools.partial(
             read_manifests, namespace=namespace, max_bytes=max_bytes(sources), on_read=on_read
         )
-        last = manifests_in(base) if base else None
-        return ManifestChange(manifests_in((to,)), last, prune)
+        last_applied = manifests_in(base) if base else None
+        return ManifestChange(manifests_in((to,)), last_applied, prune)
 
 
 def _find_maximum(
-    workload: tuple[str, str | None],
-    asked: "RequestedMaximum",
+    target: str,
+    namespace: str | None,
+    maximum: "RequestedMaximum",
     *,
     timing: "Timing",
     sources: Sources,
     autoscaler: AutoscalerOptions,
     output: SimulationOutput,
 ) -> int:
-    """Search for the most that works, write the report, and return the exit code."""
-    snapshot, setup = read(sources, output.display, autoscaler, namespace=workload[1])
+    """Search for the most replicas or the largest request with which the rollout completes.
+
+    Write the report, and return the exit code.
+    """
+    snapshot, setup = read(sources, output.display, autoscaler, namespace=namespace)
     from kschedx.answers.maximum import find_maximum
     from kschedx.answers.upgrade import UpgradeOptions
 
     writer = output.writer(snapshot, sources, setup.source)
     with writer.progress("searching") as on_progress:
-        question = asked.question(snapshot, *workload, on_progress)
+        question = maximum.question(snapshot, target, namespace, on_progress)
         report = find_maximum(snapshot, question, setup, UpgradeOptions(timing=timing))
     return output.write(report, sources, writer)
 
 
 def _check_workload(
-    target: str | None, to: str | None, *, every: bool, changes: bool, fix: int | None
+    target: str | None, to: str | None, *, every: bool, has_changes: bool, fix: int | None
 ) -> None:
     """Raise UsageError unless the options select either some workloads or all of them."""
-    if every and (target is not None or changes):
+    if every and (target is not None or has_changes):
         raise _contradiction("--all cannot be used with a name or a change")
     if every and fix is not None:
         raise _contradiction("--fix needs one workload, and cannot be used with --all")
@@ -377,7 +405,7 @@ def _contradiction(problem: str) -> UsageError:
 
 
 def parse_replicas(text: str | None) -> int | None:
-    """Parse --replicas. Return None without a number. Raises UsageError."""
+    """Parse --replicas. Return None if the option is absent or is "max". Raises UsageError."""
     if text is not None and not re.fullmatch(rf"\+?[0-9]{{1,30}}|{MAX}", text):
         problem = f"--replicas must be a number of at least 0, or {MAX}"
         raise UsageError("usage", problem, hint="see kschedx simulate-upgrade --help")
@@ -387,56 +415,76 @@ def parse_replicas(text: str | None) -> int | None:
 def parse_maximum(
     images: Sequence[str], requests: Sequence[str], replicas: str | None
 ) -> "RequestedMaximum":
-    """Parse a change in which one figure is "max". Raises UsageError."""
+    """Parse the values of --image, --requests and --replicas, of which one has the word "max".
+
+    For example, "main:cpu=max,memory=4Gi" asks for the largest cpu request of the container "main"
+    if its memory request is 4Gi. Raises UsageError unless exactly one value is "max".
+    """
     from kschedx.answers.maximum import RequestedMaximum
     from kschedx.answers.upgrade_target import RequestedChange
 
-    sought = [("", "replicas")] if replicas == MAX else []
-    fixed = []
+    # The (container, resource) of each value that is "max".
+    maximized = [("", "replicas")] if replicas == MAX else []
+    fixed_requests = []
     for text in requests:
         container, colon, amounts = text.rpartition(":")
-        parts = amounts.split(",")
-        sought += ((container, p.removesuffix(f"={MAX}")) for p in parts if p in _SOUGHT_REQUESTS)
-        if others := ",".join(part for part in parts if part not in _SOUGHT_REQUESTS):
-            fixed.append(parse_requests(f"{container}{colon}{others}"))
-    if len(sought) != 1:
+        fixed_amounts = []
+        for amount in amounts.split(","):
+            if amount in _MAX_REQUESTS:
+                maximized.append((container, amount.removesuffix(f"={MAX}")))
+            else:
+                fixed_amounts.append(amount)
+        if fixed_text := ",".join(fixed_amounts):
+            fixed_requests.append(parse_requests(f"{container}{colon}{fixed_text}"))
+    if len(maximized) != 1:
         raise _contradiction(f"only one figure can be {MAX}")
-    change = RequestedChange(list(map(parse_image, images)), fixed, parse_replicas(replicas))
-    return RequestedMaximum(change, *sought[0])
+    container, resource = maximized[0]
+    new_images = [parse_image(text) for text in images]
+    change = RequestedChange(new_images, fixed_requests, parse_replicas(replicas))
+    return RequestedMaximum(change, container, resource)
 
 
 def parse_image(text: str) -> tuple[str, str]:
-    """Parse "[CONTAINER=]IMAGE" into the container and the image. Raises UsageError."""
+    """Parse "[CONTAINER=]IMAGE" into the container, which may be empty, and the image.
+
+    Raises UsageError if the image is missing.
+    """
     container, equals, image = text.partition("=")
-    if not (image if equals else text):
+    if not equals:
+        container = ""
+        image = text
+    if not image:
         raise UsageError("not-an-image", f"{text!r} has no image", hint="use CONTAINER=IMAGE")
-    return (container, image) if equals else ("", text)
+    return container, image
 
 
 def parse_requests(text: str) -> tuple[str, dict[str, str]]:
-    """Parse "main:cpu=2,memory=4Gi" into a container name and its requests. Raises UsageError."""
+    """Parse "main:cpu=2,memory=4Gi" into a container name and its requests. Raises UsageError.
+
+    The name is empty if the text has no colon.
+    """
     from kschedx.model.api.quantity import QuantityError, to_milli
 
-    container, colon, rest = text.rpartition(":")
+    container, _, amounts = text.rpartition(":")
     requests = {}
-    for part in (rest if colon else text).split(","):
-        name, equals, quantity = part.partition("=")
+    for amount in amounts.split(","):
+        resource, equals, quantity = amount.partition("=")
         try:
-            negative = to_milli(quantity) < 0
+            is_valid_quantity = to_milli(quantity) >= 0
         except QuantityError:
-            equals, negative = "", False
-        if not name or not equals or negative:
+            is_valid_quantity = False
+        if not (resource and equals and is_valid_quantity):
             raise UsageError(
                 "not-requests",
                 f"{text!r} is not a list of requests",
                 hint="use CONTAINER:cpu=2,memory=4Gi",
             )
-        requests[name] = quantity
+        requests[resource] = quantity
     return container, requests
 
 
 def _upgrade_nodes(
-    how: NodeUpgrade,
+    upgrade: NodeUpgrade,
     timing: "Timing",
     sources: Sources,
     autoscaler: AutoscalerOptions,
@@ -449,21 +497,21 @@ def _upgrade_nodes(
     from kschedx.answers.node_upgrades import UpgradeSettings, upgrade_plan
     from kschedx.model.api.selectors import parse_selector_text
 
-    if not (how.nodes and all(map(str.strip, how.nodes))):  # it would be every node
+    # An empty selector would match every node.
+    if not (upgrade.nodes and all(map(str.strip, upgrade.nodes))):
         raise UsageError(
             "not-a-selector", "--nodes is empty", hint="use labels, such as pool=workers, or all"
         )
-    selectors = list(map(parse_selector_text, how.nodes))
-    changes = _parse_allocatable_changes(how.allocatable or "")
-    surge = None if how.surge is None else _parse_surge(how.surge)
+    selectors = list(map(parse_selector_text, upgrade.nodes))
+    allocatable_changes = _parse_allocatable_changes(upgrade.allocatable or "")
+    surge = None if upgrade.surge is None else _parse_surge(upgrade.surge)
     snapshot, setup = read(sources, output.display, autoscaler)
-    names = tuple(
-        dict.fromkeys(name for each in selectors for name in selected_nodes(snapshot, each))
-    )
-    like = how.like.value if how.like is not None else ""
-    settings = UpgradeSettings(like, surge, how.max_unavailable, changes)
-    plan = upgrade_plan(snapshot, names, settings, DrainPlan(timing=timing, fixes=fixes))
-    return run_drain(snapshot, names, setup, plan, sources, output=output)
+    matches = (name for selector in selectors for name in selected_nodes(snapshot, selector))
+    node_names = tuple(dict.fromkeys(matches))
+    cloud = upgrade.like.value if upgrade.like is not None else ""
+    settings = UpgradeSettings(cloud, surge, upgrade.max_unavailable, allocatable_changes)
+    plan = upgrade_plan(snapshot, node_names, settings, DrainPlan(timing=timing, fixes=fixes))
+    return run_drain(snapshot, node_names, setup, plan, sources, output=output)
 
 
 def _parse_surge(text: str) -> int | str:
@@ -486,7 +534,7 @@ def _parse_allocatable_changes(text: str) -> tuple[tuple[str, int], ...]:
         try:
             changes.append((name, scheduler_amount(name, quantity)))
         except QuantityError:
-            name = ""
+            name = ""  # an invalid quantity gets the same error as a missing name
         if not name:
             raise UsageError(
                 "not-allocatable",

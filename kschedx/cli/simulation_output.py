@@ -1,4 +1,9 @@
-"""Shared options and report printing for the commands that simulate a change."""
+"""The options and the output that all commands that simulate a change share.
+
+Such a command, like `simulate-drain` or `try`, collects its output options in a `SimulationOutput`.
+That object prints the report, or one fix with `--fix N`, and returns the exit code that `--fail-on`
+and `--accept` call for.
+"""
 
 import sys
 from collections.abc import Iterable, Sequence
@@ -49,20 +54,17 @@ def timing_of(stop_seconds: float | None, start_seconds: float) -> "Timing":
     """Return the timing that --stop-seconds and --start-seconds set. Raises UsageError."""
     from kschedx.model.cluster.clock import Timing
 
-    return Timing(
-        stop_seconds=None
-        if stop_seconds is None
-        else parse_seconds("--stop-seconds", stop_seconds),
-        start_seconds=parse_seconds("--start-seconds", start_seconds),
-    )
+    stop = None if stop_seconds is None else parse_seconds("--stop-seconds", stop_seconds)
+    start = parse_seconds("--start-seconds", start_seconds)
+    return Timing(stop_seconds=stop, start_seconds=start)
 
 
 def strictness_of(fail_on: Sequence[str] | None, accept: Sequence[str] | None) -> "Strictness":
-    """Return what --fail-on and --accept set. Raises UsageError."""
+    """Parse --fail-on and --accept, which decide what gives exit code 1. Raises UsageError."""
     from kschedx.findings.accept import Acceptance
     from kschedx.findings.fail_on import Strictness
 
-    accepted = (Acceptance.parse(each, "--accept") for each in accept or ())
+    accepted = (Acceptance.parse(value, "--accept") for value in accept or ())
     return Strictness.of(fail_on or ()).accepting(accepted)
 
 
@@ -73,18 +75,19 @@ def write_remarks(lines: Iterable[str]) -> None:
 
 
 class SimulationOutput(NamedTuple):
-    """How the report of a simulation is written."""
+    """The options that decide how a simulation's report is written, and the exit code."""
 
     format: PageFormat
     details: bool
     fix: int | None
     """The value of --fix: the number of one fix to print instead of the report, or None."""
     strictness: "Strictness"
+    """The values of --fail-on and --accept."""
     display: Display
 
     @property
     def shows_all_fixes(self) -> bool:
-        """Whether the output can have fixes beyond those of a card."""
+        """Whether the output may show more fixes than the short text answer does."""
         return self.details or self.fix is not None or self.format is not PageFormat.TEXT
 
     def validate(self, *, no_fixes: bool) -> None:
@@ -94,7 +97,10 @@ class SimulationOutput(NamedTuple):
             raise UsageError("options-contradict", f"--fix cannot be used with {other}")
 
     def writer(self, snapshot: "Snapshot", sources: Sources, source: str) -> AnswerWriter:
-        """Return the writer for the answer about a snapshot. `source` says what was read."""
+        """Return the object that shows the progress and writes the answer.
+
+        `source` names the input for the footer, such as "context prod" or "cluster.json".
+        """
         return AnswerWriter(
             snapshot, sources, self.display, self.format, details=self.details, source=source
         )
@@ -108,42 +114,47 @@ class SimulationOutput(NamedTuple):
     ) -> int:
         """Write the report or one of its fixes, and return the exit code. Raises KschedxError.
 
-        `error` is the refusal that the report explains. It decides the exit code.
+        Pass `error` if the report explains why a simulated command would be refused. The error is
+        raised after the output is written, so that it decides the exit code.
         """
         from kschedx.output.reports.upgrade import RolloutList
 
         report = add_cluster_options(report, sources)
-        if self.fix is None:
-            writer.write(report, _text_renderer(report))
+        if self.fix is not None:
+            if isinstance(report, RolloutList):
+                raise UsageError(
+                    "which-workload",
+                    "--fix needs one workload",
+                    hint="name it: kschedx simulate-upgrade KIND/NAME",
+                )
+            write_fix(report, self.fix, self.format)
             if error is not None:
-                sys.stdout.flush()
                 raise error
-            found = report.assessment
-            code = self.strictness.exit_code(report.outcome, found, harms=bool(report.harmed))
-            failing = found if code == EXIT_FINDING else None
-            fixes = () if isinstance(report, RolloutList) else report.fixes[:1]
-            write_remarks(self.strictness.remarks(found, failing, fixes))
-            return code
-        if isinstance(report, RolloutList):
-            raise UsageError(
-                "which-workload",
-                "--fix needs one workload",
-                hint="name it: kschedx simulate-upgrade KIND/NAME",
-            )
-        write_fix(report, self.fix, self.format)
+            return 0
+
+        writer.write(report, _text_renderer(report))
         if error is not None:
+            sys.stdout.flush()  # so that the error follows the report in a shared log
             raise error
-        return 0
+        assessment = report.assessment  # the risks and doubts that the simulation has found
+        code = self.strictness.exit_code(report.outcome, assessment, harms=bool(report.harmed))
+        failing = assessment if code == EXIT_FINDING else None
+        first_fixes = () if isinstance(report, RolloutList) else report.fixes[:1]
+        write_remarks(self.strictness.remarks(assessment, failing, first_fixes))
+        return code
 
 
 def _text_renderer(report: object) -> Any:
+    """Return the function that renders this type of report as text."""
     from kschedx.output.render.text.drain import render_drain
     from kschedx.output.render.text.upgrade import render_upgrade
     from kschedx.output.reports.drain import DrainReport
     from kschedx.output.reports.upgrade import RolloutList, RolloutReport
 
-    if isinstance(report, DrainReport | RolloutReport | RolloutList):
-        return render_drain if isinstance(report, DrainReport) else render_upgrade
+    if isinstance(report, DrainReport):
+        return render_drain
+    if isinstance(report, RolloutReport | RolloutList):
+        return render_upgrade
     from kschedx.output.render.text.what_if import render_what_if
 
     return render_what_if

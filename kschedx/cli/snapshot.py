@@ -1,4 +1,7 @@
-"""`kschedx snapshot`, which saves a cluster to a file."""
+"""`kschedx snapshot`, which saves a cluster to a file that other commands can read with -f.
+
+This module has the options and writes the file. `kschedx.answers.take_snapshot` builds its content.
+"""
 
 import sys
 from pathlib import Path
@@ -82,7 +85,7 @@ def snapshot(
     """
     if redact and with_messages:
         raise UsageError("options-contradict", "--with-messages cannot be used with --redact")
-    read_snapshot, setup = read(
+    cluster, setup = read(
         sources,
         display,
         namespace=namespace,
@@ -95,10 +98,10 @@ def snapshot(
     from kschedx.model.snapshot.files.save import write
     from kschedx.output.render.text.snapshot import render_snapshot
 
-    doing = "redacting" if redact else "saving"
-    with progress_bar(sys.stderr, doing, quiet=display.quiet) as on_progress:
+    progress_label = "redacting" if redact else "saving"
+    with progress_bar(sys.stderr, progress_label, quiet=display.quiet) as on_progress:
         taken = take_snapshot(
-            read_snapshot,
+            cluster,
             file,
             setup,
             redact=redact,
@@ -106,10 +109,11 @@ def snapshot(
             with_messages=with_messages,
             on_progress=on_progress,
         )
-        content = list(taken.content) if file == STDOUT else []  # all or nothing
+        # For stdout, all chunks are produced first, so that an error leaves no partial output.
+        chunks = list(taken.content) if file == STDOUT else []
         size = 0 if file == STDOUT else write(taken.content, Path(file))
     if file == STDOUT:
-        sys.stdout.buffer.writelines(content)
+        sys.stdout.buffer.writelines(chunks)
         return
     report = replace(taken.report, size_bytes=size)
     write_report(report, render_snapshot, output, display)

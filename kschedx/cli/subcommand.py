@@ -1,4 +1,9 @@
-"""The class of all subcommands: how they take their options, and the layout of their help."""
+"""`Subcommand`, the typer command class that every kschedx subcommand uses.
+
+It differs from typer's own class in two ways. `-h` shows only the everyday options, while `--help`
+shows all options in sections. And simple command lines skip typer's conversion of values, which is
+slow to load.
+"""
 
 import enum
 import sys
@@ -12,7 +17,15 @@ from typer.core import TyperCommand
 
 from kschedx.cli.command_line import ARGUMENTS
 
-_COMMON: Final = ("--filename", "--context", "--namespace", "--output", "--details", "--fix")
+_COMMON_OPTIONS: Final = (
+    "--filename",
+    "--context",
+    "--namespace",
+    "--output",
+    "--details",
+    "--fix",
+)
+"""The options that `-h` shows for every command that has them."""
 EVERYDAY_OPTIONS: Final = {
     "why": ("--selector", "--node", "--with", "--exit-code"),
     "preempt": ("--priority-class", "--exit-code"),
@@ -25,7 +38,7 @@ EVERYDAY_OPTIONS: Final = {
     "snapshot": ("--redact",),
     "watch": ("--interval", "--port", "--address"),
 }
-"""The options that `-h` shows for each command, besides those of `_COMMON` that it has."""
+"""The options that `-h` shows for each command, in addition to `_COMMON_OPTIONS`."""
 _HELP_OPTIONS: Final = (
     ("-h", "Show the examples and the everyday options."),
     ("--help", "Show all options."),
@@ -34,6 +47,7 @@ _MAX_NAME_WIDTH: Final = 23
 """Maximum width of an option's name that has its description on the same line."""
 
 _Sections = dict[str, list[tuple[str, str]]]
+"""The sections of a help text: for each title, rows of (option name, description)."""
 _type_hints = cache(get_type_hints)
 
 
@@ -41,32 +55,41 @@ class Subcommand(TyperCommand):
     """A command with a short help for `-h`, and a full one for `--help`."""
 
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
-        """Take a command line of texts, flags and valid choices as typer's parser has split it.
+        """Parse the command line, with a fast path for strings, flags and valid enum choices.
 
-        typer would load pydantic to convert them, which takes a quarter of a small command's time.
-        It still handles every other command line: numbers, help, completion and all errors.
+        typer would load pydantic to convert such values, which takes a quarter of a small command's
+        time. typer still handles every other command line: numbers, help, completion and errors.
         """
-        given, extra, in_order = self.make_parser(ctx).parse_args(list(args))
-        if not ctx.resilient_parsing:
-            _warn_of_repetitions(in_order)
+        raw_values, extra_args, params_in_order = self.make_parser(ctx).parse_args(list(args))
+        is_completing = ctx.resilient_parsing  # set while the shell asks for completions
+        if not is_completing:
+            _warn_of_repetitions(params_in_order)
         # Since Python 3.14, typer's wrapper lacks the annotations that `with_groups` sets.
         types = _type_hints(getattr(self.callback, "__wrapped__", self.callback))
-        values = {}
+        values: dict[Any, object] = {}  # None marks a parameter that typer has to handle
         for param in self.get_params(ctx):
-            value = given.get(param.name)
+            value = raw_values.get(param.name)
             if value is None and not param.required:
                 continue
-            values[param.name] = _plain(value, types[param.name]) if not param.callback else None
-        if extra or ctx.resilient_parsing or None in values.values():
+            if param.callback:  # only typer runs callbacks
+                values[param.name] = None
+            else:
+                values[param.name] = _convert_simple_value(value, types[param.name])
+        if extra_args or is_completing or None in values.values():
             return super().parse_args(ctx, args)
-        ctx.params = {param.name: param.default for param in self.params} | values
+        defaults = {param.name: param.default for param in self.params}
+        ctx.params = defaults | values
         return []
 
     def collect_usage_pieces(self, ctx: Any) -> list[str]:
-        pieces = (piece for param in self._visible() for piece in param.get_usage_pieces(ctx))
+        """Return the words of the usage line, without hidden arguments and without braces."""
+        pieces = (
+            piece for param in self._visible_params() for piece in param.get_usage_pieces(ctx)
+        )
         return ["[OPTIONS]", *(piece.strip("{}") for piece in pieces)]
 
     def format_options(self, ctx: Any, formatter: Any) -> None:
+        """Write all options if the user typed --help, and otherwise only the everyday ones."""
         if "--help" in ARGUMENTS.get():
             _write_sections(formatter, self._all_options(ctx))
             return
@@ -74,31 +97,31 @@ class Subcommand(TyperCommand):
         formatter.write_paragraph()
         formatter.write_text(f"{ctx.command_path} --help shows all options.")
 
-    def _visible(self) -> list[Any]:
+    def _visible_params(self) -> list[Any]:
         return [param for param in self.params if not getattr(param, "hidden", False)]
 
     def _all_options(self, ctx: Any) -> _Sections:
         """Return the arguments, and the options in one section for each rich_help_panel."""
         sections: _Sections = {}
-        for param in self._visible():
-            title = param.rich_help_panel or _title(param)
+        for param in self._visible_params():
+            title = param.rich_help_panel or _default_section_title(param)
             sections.setdefault(title, []).append(_help_row(param, param.help, ctx))
         sections.setdefault("Options", []).extend(_HELP_OPTIONS)
         return sections
 
     def _everyday_options(self, ctx: Any) -> _Sections:
         """Return the arguments and the everyday options, each with its first sentence."""
-        everyday = {*_COMMON, *EVERYDAY_OPTIONS.get(self.name or "", ())}
+        everyday = {*_COMMON_OPTIONS, *EVERYDAY_OPTIONS.get(self.name or "", ())}
         sections: _Sections = {}
-        for param in self._visible():
+        for param in self._visible_params():
             if param.param_type_name == "argument" or everyday.intersection(param.opts):
-                sentence = param.help.partition(". ")[0].removesuffix(".")
-                row = _help_row(param, f"{sentence}.", ctx)
-                sections.setdefault(_title(param), []).append(row)
+                first_sentence = param.help.partition(". ")[0].removesuffix(".")
+                row = _help_row(param, f"{first_sentence}.", ctx)
+                sections.setdefault(_default_section_title(param), []).append(row)
         return sections
 
 
-def _title(param: Any) -> str:
+def _default_section_title(param: Any) -> str:
     return "Arguments" if param.param_type_name == "argument" else "Options"
 
 
@@ -106,10 +129,10 @@ def _help_row(param: Any, text: str, ctx: Any) -> tuple[str, str]:
     """Return the name of an argument or option, and `text` followed by the option's default."""
     if param.param_type_name == "argument":
         return param.metavar, text
-    shown = copy(param)
-    shown.help = text
-    shown.min = shown.max = None  # typer would print the range, as in [x>=1]
-    name, description = shown.get_help_record(ctx)
+    option = copy(param)
+    option.help = text
+    option.min = option.max = None  # typer would print the range, as in [x>=1]
+    name, description = option.get_help_record(ctx)
     return name, description
 
 
@@ -119,8 +142,11 @@ def _write_sections(formatter: Any, sections: _Sections) -> None:
             formatter.write_dl(rows, col_max=_MAX_NAME_WIDTH)
 
 
-def _plain(value: object, annotation: Any) -> object:
-    """Return a text, flag or valid choice as the command takes it, and None for anything else."""
+def _convert_simple_value(value: object, annotation: Any) -> object:
+    """Convert a string, a flag or a valid enum choice to the annotated type of its parameter.
+
+    Return None for any other value, such as a number or an invalid choice.
+    """
     for kind in (annotation, *get_args(annotation)):
         if isinstance(kind, type) and issubclass(kind, enum.Enum):
             return kind(value) if value in list(kind) else None
@@ -130,7 +156,10 @@ def _plain(value: object, annotation: Any) -> object:
 
 
 def _warn_of_repetitions(params: Sequence[Any]) -> None:
-    """Name the options of which only the last value counts, as in kubectl."""
+    """Warn of each single-valued option that is given several times.
+
+    As in kubectl, only the last value counts. `params` has one item for each occurrence.
+    """
     for param, count in Counter(params).items():
         if count > 1 and not (param.multiple or param.is_flag or param.count):
             sys.stderr.write(

@@ -1,4 +1,8 @@
-"""`kschedx try`, which shows what kubectl and Helm commands would do. It never runs them."""
+"""`kschedx try`, which shows what kubectl and Helm commands would do. It never runs them.
+
+The input is one command, as in `kschedx try kubectl delete node worker-3`, or a shell script. This
+module reads that input and the cluster, and `kschedx.answers.script` simulates the commands.
+"""
 
 import os
 import sys
@@ -104,16 +108,16 @@ def try_commands(
       kschedx try -f cluster.json kubectl delete node worker-3
       kschedx try --env NODE=worker-3 - < runbook.sh
     """
-    writing = SimulationOutput(output, details, fix, strictness_of(fail_on, accept), display)
-    writing.validate(no_fixes=no_fixes)
+    report_output = SimulationOutput(output, details, fix, strictness_of(fail_on, accept), display)
+    report_output.validate(no_fixes=no_fixes)
     timing = timing_of(stop_seconds, start_seconds)
     asking.refuse({"-f": sources.filenames})
     programs = ScriptPrograms(sources, may_download=download)
     script = _read_script(words or (), env or (), sources, programs)
     if not sources.filenames:
+        # Read the cluster that the commands are for, which they may name with --context.
         sources = sources._replace(context=script.context, kubeconfig=script.kubeconfig)
-    own = ARGUMENTS.get()
-    ARGUMENTS.set([word for word in own[: own.index("--") if "--" in own else None] if word != "-"])
+    _drop_script_from_arguments()
     live = LiveCluster(sources)
     snapshot, setup = read(
         sources, display, autoscaler, namespace=namespace, live=live, writes=True
@@ -125,14 +129,26 @@ def try_commands(
     from kschedx.output.reports.cards.what_if import what_if_card
 
     snapshot = replace(snapshot, context_namespace=namespace or snapshot.context_namespace)
+    # This contacts the API server only with --dry-run=server or --read-keys.
     snapshot = live.ask(asking, snapshot, lambda s: writes_of_script(s, script, setup), display)
-    writer = writing.writer(snapshot, sources, setup.source)
+    writer = report_output.writer(snapshot, sources, setup.source)
     with writer.progress("simulating"):
         options = UpgradeOptions(
-            timing=timing, fixes=not no_fixes, all_fixes=writing.shows_all_fixes
+            timing=timing, fixes=not no_fixes, all_fixes=report_output.shows_all_fixes
         )
         report = try_script(snapshot, script, setup, options, writer.on_settled(what_if_card, fix))
-    return writing.write(report, sources, writer, report.error)
+    return report_output.write(report, sources, writer, report.error)
+
+
+def _drop_script_from_arguments() -> None:
+    """Keep only kschedx's own options in `ARGUMENTS`, which suggested commands repeat.
+
+    The command to try follows a "--", and "-" stands for a script on standard input.
+    """
+    arguments = ARGUMENTS.get()
+    if "--" in arguments:
+        arguments = arguments[: arguments.index("--")]
+    ARGUMENTS.set([word for word in arguments if word != "-"])
 
 
 def _read_script(
@@ -146,27 +162,31 @@ def _read_script(
     from kschedx.model.snapshot.files.sources import STDIN_NAME, documents, in_utf_8
     from kschedx.replay.apiserver.named import ManifestFile
 
-    read_from_stdin = [*(sources.filenames or ()), *(sources.with_files or ())]
+    # All paths that this run reads. At most one of them may be "-", for standard input.
+    input_paths = [*(sources.filenames or ()), *(sources.with_files or ())]
 
     def read_file(path: str, recursive: bool) -> Iterator[ManifestFile]:
-        read_from_stdin.append(path)
-        refuse_stdin_twice(read_from_stdin)
+        """Yield the manifests of `kubectl -f PATH`. `recursive` is kubectl's flag -R."""
+        input_paths.append(path)
+        refuse_stdin_twice(input_paths)
         for document in documents(path, max_bytes(sources), manifests=True):
-            if document.gap:
+            if document.gap:  # the reason why the file was not read, such as encryption
                 raise KschedxError("unreadable-file", f"{document.name}: {document.gap}")
-            if recursive or not document.discovered or Path(document.name).parent == Path(path):
-                yield ManifestFile(document.name, _text(document.content, document.name))
+            # Without -R, kubectl reads the files of a folder, but not those of its subfolders.
+            is_top_level = not document.discovered or Path(document.name).parent == Path(path)
+            if recursive or is_top_level:
+                yield ManifestFile(document.name, _decode_utf_8(document.content, document.name))
 
     source: str | Sequence[str] = words
     if list(words) == ["-"]:
-        read_from_stdin.append("-")
-        refuse_stdin_twice(read_from_stdin)
-        content = sys.stdin.buffer.read(MAX_SCRIPT_BYTES + 1)
+        input_paths.append("-")
+        refuse_stdin_twice(input_paths)
+        content = sys.stdin.buffer.read(MAX_SCRIPT_BYTES + 1)  # one more byte reveals an excess
         require_size(len(content))
-        source = _text(in_utf_8(content, STDIN_NAME), STDIN_NAME)
-    elif len(words) == 1 and " " in words[0]:  # in quotes, as for && or a loop
+        source = _decode_utf_8(in_utf_8(content, STDIN_NAME), STDIN_NAME)
+    elif len(words) == 1 and " " in words[0]:  # a whole script in quotes, such as "a && b"
         source = words[0]
-    elif len(words) == 1 and Path(words[0]).suffix:
+    elif len(words) == 1 and Path(words[0]).suffix:  # a file name, such as runbook.sh
         raise UnreadableError("a script is read from standard input", "use kschedx try - < FILE")
     return read_script(
         source,
@@ -177,7 +197,7 @@ def _read_script(
     )
 
 
-def _text(content: bytes, name: str) -> str:
+def _decode_utf_8(content: bytes, name: str) -> str:
     try:
         return content.decode()
     except UnicodeDecodeError:

@@ -1,4 +1,8 @@
-"""`kschedx verify`, which compares the replay with the cluster's own scheduler."""
+"""`kschedx verify`, which checks kschedx's model of the scheduler against the real one.
+
+To "replay" a pod is to compute what the scheduler would decide for it. This command tells a user
+whether such results can be trusted for their cluster. `kschedx.answers.verify` computes the report.
+"""
 
 import sys
 
@@ -38,14 +42,15 @@ def verify(
     """
     namespace = None if all_namespaces else namespace
     snapshot, setup = read(sources, display, namespace=namespace, need=Input.PODS)
+    # Files without nodes are accepted, but a denied permission to list nodes is an error.
     if "Node" in snapshot.unread:
         require_nodes(snapshot, sources)
-    from kschedx.answers.verify import verify as answer
+    from kschedx.answers.verify import verify as build_report
     from kschedx.base.record import replace
     from kschedx.output.render.text.verify import render_verify
 
     with progress_bar(sys.stderr, "verifying", quiet=display.quiet) as on_progress:
-        report = answer(snapshot, setup, namespace=namespace, on_progress=on_progress)
+        report = build_report(snapshot, setup, namespace=namespace, on_progress=on_progress)
     report = replace(report, notes=snapshot.notes)
     write_report(report, render_verify, output, display, source=setup.source)
     return EXIT_FINDING if report.finding else 0

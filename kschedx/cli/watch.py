@@ -1,4 +1,8 @@
-"""`kschedx watch`, which reports Pending pods over time as metrics and log lines."""
+"""`kschedx watch`, which reports Pending pods over time as metrics and log lines.
+
+The main thread reads the cluster in a loop, and prints what has changed since the last read. An
+HTTP server in other threads serves the latest report to Prometheus.
+"""
 
 import signal
 import sys
@@ -62,28 +66,30 @@ def watch(
       kschedx watch
       kschedx watch --address 0.0.0.0 --interval 30s -n prod
     """
-    seconds = parse_duration_option(interval)
-    if seconds is None:
+    interval_seconds = parse_duration_option(interval)
+    if interval_seconds is None:
         raise UsageError("no-interval", "--interval must be longer than 0")
     from kschedx.cli.metrics_server import MetricsServer
 
     cluster = Rereader(sources, display, autoscaler)
     watcher = _Watcher(cluster, namespace)
-    before = signal.signal(signal.SIGTERM, signal.default_int_handler)
+    # Kubernetes stops a container with SIGTERM. Let that raise KeyboardInterrupt, like Ctrl-C.
+    previous_handler = signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
         with MetricsServer(address, port, watcher.metrics) as server:
-            watcher.refresh(quiet=display.quiet)  # an error ends it: nothing has ever worked
+            # An error in the first read ends the command, as there are no metrics to keep serving.
+            watcher.refresh(quiet=display.quiet)
             server.start()
             if not display.quiet:
                 source = f"watching {printable(cluster.name)}\n" if cluster.live else ""
                 print(f"{source}metrics: {server.url}", file=sys.stderr, flush=True)  # noqa: T201
             while True:
-                time.sleep(seconds)
+                time.sleep(interval_seconds)
                 watcher.refresh_or_log_error()
     except KeyboardInterrupt:
         return 0
     finally:
-        signal.signal(signal.SIGTERM, before)
+        signal.signal(signal.SIGTERM, previous_handler)
 
 
 class _Watcher:
@@ -94,11 +100,16 @@ class _Watcher:
         self._namespace = namespace
         self._report: WatchReport | None = None
         self._read_at = 0.0
-        self._errors = 0
-        self._problem = ""
+        self._error_count = 0
+        self._last_error_message = ""
+        """The error message of the last read; empty if that read succeeded."""
 
     def refresh(self, *, quiet: bool = True) -> None:
-        from kschedx.answers.watch import watch as answer
+        """Read the cluster if it may have changed, and print a line for each change in the report.
+
+        `quiet` hides the progress bar. Raises KschedxError if the cluster cannot be read.
+        """
+        from kschedx.answers.watch import watch as build_report
         from kschedx.cli.processes import map_in_processes
         from kschedx.output.reports.watch import WatchReport
 
@@ -106,27 +117,31 @@ class _Watcher:
             now = datetime.now(UTC)  # noqa: TID251 - this layer may ask the clock
             snapshot, setup = self._cluster.read(events=Events.ASKED)
             with progress_bar(sys.stderr, "explaining", quiet=quiet):
-                report = answer(snapshot, setup, self._namespace, now, map_in_processes)
+                report = build_report(snapshot, setup, self._namespace, now, map_in_processes)
             for line in report.changes_since(self._report or WatchReport()):
                 print(f"{now:%Y-%m-%dT%H:%M:%SZ} {printable(line)}", flush=True)  # noqa: T201
             self._report = report
         self._read_at = time.time()
 
     def refresh_or_log_error(self) -> None:
-        """Read the cluster again. On an error, print it once and keep the previous metrics."""
-        problem = ""
+        """Refresh the report. On an error, keep the previous metrics.
+
+        An error is printed only if it differs from that of the previous read.
+        """
+        error_message = ""
         try:
             self.refresh()
         except KschedxError as error:
-            self._errors += 1
-            problem = f"error[{error.code}]: {printable(error.message)}"
-        if problem != self._problem:
-            text = problem or "note: the cluster can be read again"
+            self._error_count += 1
+            error_message = f"error[{error.code}]: {printable(error.message)}"
+        if error_message != self._last_error_message:
+            text = error_message or "note: the cluster can be read again"
             print(text, file=sys.stderr, flush=True)  # noqa: T201
-        self._problem = problem
+        self._last_error_message = error_message
 
     def metrics(self) -> str:
+        """Return the latest report in Prometheus' text format. The server's threads call this."""
         from kschedx.output.render.prometheus import render_metrics
 
-        assert self._report is not None  # the server starts after the first look
-        return render_metrics(self._report, read_at=self._read_at, errors=self._errors)
+        assert self._report is not None  # the server starts after the first refresh
+        return render_metrics(self._report, read_at=self._read_at, errors=self._error_count)

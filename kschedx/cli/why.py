@@ -1,4 +1,9 @@
-"""`kschedx why`, which explains why a pod is Pending."""
+"""`kschedx why`, which explains why a pod is Pending.
+
+The target can be a pod, a workload or another object. Without a target, the answer is an overview
+of all Pending pods. This module checks the options and writes the output, and `kschedx.answers.why`
+computes the report.
+"""
 
 from typing import TYPE_CHECKING, Annotated, Final
 
@@ -31,6 +36,7 @@ if TYPE_CHECKING:
     from kschedx.output.reports.why import WhyReport
 
 _POD_WORDS: Final = ("pods", "pod", "po")
+"""kubectl's names for the kind Pod. `kschedx why pods` asks about all Pending pods."""
 
 
 @with_groups
@@ -71,7 +77,7 @@ def why(
     ] = None,
     nodes: Annotated[bool, typer.Option("--nodes", help="Show one row for each node.")] = False,
     no_fixes: Annotated[bool, typer.Option("--no-fixes", help="Do not search for fixes.")] = False,
-    no_hints: Annotated[bool, hidden_option("--no-hints")] = False,  # the former name
+    no_hints: Annotated[bool, hidden_option("--no-hints")] = False,  # old name of --no-fixes
     all_fixes: Annotated[
         bool, typer.Option("--all-fixes", help="Show more than the first 3 fixes.")
     ] = False,
@@ -105,9 +111,11 @@ def why(
     """
     if name is not None and target is not None and ("/" in target or name.count("/") > 1):
         raise UsageError("options-contradict", "name only one object", hint="such as deploy/web")
-    target = target if name is None else f"{target}/{name}"
+    if name is not None:
+        target = f"{target}/{name}"
     is_all_pods = target in _POD_WORDS
-    target = None if is_all_pods and selector is not None else target
+    if is_all_pods and selector is not None:  # `why pods -l app=web` means `why -l app=web`
+        target = None
     _check_options(target, selector=selector, node=node, nodes=nodes, fix=fix)
     if fix is not None and output is PageFormat.HTML:
         raise UsageError("options-contradict", "--fix cannot be used with -o html")
@@ -125,7 +133,7 @@ def why(
     )
     from kschedx.answers.targets import may_name_group
     from kschedx.answers.why import WhyQuestion
-    from kschedx.answers.why import why as answer
+    from kschedx.answers.why import why as build_report
     from kschedx.base.record import replace
     from kschedx.cli.processes import map_in_processes
     from kschedx.model.api.selectors import parse_selector_text
@@ -142,38 +150,51 @@ def why(
         all_fixes=all_fixes,
         for_short_screen=output is PageFormat.TEXT and not (details or all_fixes or fix),
         spread=map_in_processes,
+        # A terminal gets the first lines of the answer while the search for fixes goes on.
         on_settled=writer.on_settled(why_card, fix),
     )
     with writer.progress("explaining") as on_progress:
 
         def ask(question: WhyQuestion) -> "PodGroupReport | QueueReport | WhyReport":
-            group = None
+            # Volcano's PodGroups and queues have reports of their own. The code for them is loaded
+            # only if the target may be such an object, or a pod in a PodGroup.
+            volcano_report = None
             if may_name_group(snapshot, target):
                 from kschedx.answers.pod_groups import why_group_or_queue
 
-                group = why_group_or_queue(snapshot, question, setup, on_progress)
-            report = group or answer(snapshot, question, setup, on_progress)
-            return _only_answer(report) if fix is not None and target is None else report
+                volcano_report = why_group_or_queue(snapshot, question, setup, on_progress)
+            report = volcano_report or build_report(snapshot, question, setup, on_progress)
+            return (
+                _answer_for_single_cause(report) if fix is not None and target is None else report
+            )
 
         report = ask(question)
+        # The fix with this number may be one that only the longer search of --all-fixes finds.
         if fix is not None and not all_fixes and not _has_fix(report, fix):
             report = ask(replace(question, all_fixes=True))
     report = add_cluster_options(report, sources)
     if fix is not None:
         write_fix(report, fix, output, repeatable_arguments())
         return 0
-    writer.write(report, _as_text, target or "")
+    writer.write(report, _render_text, target or "")
     return EXIT_FINDING if exit_code and report.finding else 0
 
 
-def _only_answer(overview: "PodGroupReport | QueueReport | WhyReport") -> "WhyReport":
-    """Return the full answer that an overview with one cause shows, with its numbered fixes."""
+def _answer_for_single_cause(overview: "PodGroupReport | QueueReport | WhyReport") -> "WhyReport":
+    """Return the report whose fixes are meant by `--fix N` without a target.
+
+    An overview that has a single cause includes the full answer for it, with numbered fixes.
+    Raises UsageError for any other overview.
+    """
     from kschedx.output.reports.why import WhyReport
 
     if isinstance(overview, WhyReport) and overview.full_answer is not None:
         return overview.full_answer
-    problem = "--fix needs the name of a pod or workload, such as deploy/web"
-    raise UsageError("options-contradict", problem, hint="see kschedx why --help")
+    raise UsageError(
+        "options-contradict",
+        "--fix needs the name of a pod or workload, such as deploy/web",
+        hint="see kschedx why --help",
+    )
 
 
 def _has_fix(report: "PodGroupReport | QueueReport | WhyReport", number: int) -> bool:
@@ -184,7 +205,7 @@ def _has_fix(report: "PodGroupReport | QueueReport | WhyReport", number: int) ->
     return True
 
 
-def _as_text(report: "PodGroupReport | QueueReport | WhyReport", style: "Style") -> str:
+def _render_text(report: "PodGroupReport | QueueReport | WhyReport", style: "Style") -> str:
     from kschedx.output.render.text.why import render_why
     from kschedx.output.reports.why import WhyReport
 

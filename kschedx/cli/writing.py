@@ -1,4 +1,9 @@
-"""Writes a report to standard output in the selected format."""
+"""Writes a command's report to standard output, in the format that `-o` selects.
+
+Each renderer is imported only if its format is selected, to keep the start fast. Text and HTML go
+through `printable_report`, which makes control characters visible, because anyone who can create
+objects in the cluster can put them into names and messages.
+"""
 
 import os
 import shutil
@@ -32,8 +37,9 @@ def write_report(
 ) -> None:
     """Write the report to standard output in the format `output`, and write nothing else.
 
-    `as_text` renders the report if the format is text. It shortens the names of the `snapshot`'s
-    nodes. `source` says what was read, and `target` is the argument that names the object.
+    `as_text` renders the report if the format is text. With a `snapshot`, the text names its nodes
+    without their DNS suffix. `source` names the input for the footer, such as "context prod".
+    `target` is the command-line argument that the user has asked about, such as "deploy/web".
     """
     if output == OutputFormat.JSON:
         from kschedx.output.render.json import render_json
@@ -59,9 +65,11 @@ def write_report(
 
 
 def write_fix(report: Any, number: int, output: PageFormat, arguments: Sequence[str] = ()) -> None:
-    """Write one fix as a script or as patches.
+    """Write the fix with this `number`, for --fix.
 
-    Raises KschedxError if the report has no such fix.
+    Text output is a shell script, and any other format gives kustomize patches in YAML. `arguments`
+    is the command line of this run, for suggested commands. Raises KschedxError if the report has
+    no such fix.
     """
     if output is PageFormat.TEXT:
         from kschedx.output.render.text.fixes import render_fix
@@ -83,19 +91,19 @@ def style_of_stdout(display: Display, snapshot: "Snapshot | None", *, details: b
     from kschedx.model.cluster.names import short_node_names
     from kschedx.output.render.text.page import PIPE_WIDTH, Style
 
-    terminal = sys.stdout.isatty()
-    plain = display.no_color or os.environ.get("NO_COLOR") or os.environ.get("TERM") == "dumb"
+    is_terminal = sys.stdout.isatty()
+    no_color = display.no_color or os.environ.get("NO_COLOR") or os.environ.get("TERM") == "dumb"
     return Style(
-        width=shutil.get_terminal_size((PIPE_WIDTH, 0)).columns if terminal else PIPE_WIDTH,
-        colour=terminal and not plain,
-        ascii_only=not _can_write("·…→█░"),
+        width=shutil.get_terminal_size((PIPE_WIDTH, 0)).columns if is_terminal else PIPE_WIDTH,
+        colour=is_terminal and not no_color,
+        ascii_only=not _stdout_can_encode("·…→█░"),
         details=details,
         arguments=repeatable_arguments(),
         short_names={} if snapshot is None else short_node_names(snapshot.all(Node)),
     )
 
 
-def _can_write(text: str) -> bool:
+def _stdout_can_encode(text: str) -> bool:
     try:
         text.encode(sys.stdout.encoding or "ascii")
     except (LookupError, UnicodeEncodeError):

@@ -1,7 +1,9 @@
-"""A short form of reports for AI agents, written as a list of statements.
+"""Renders a report in the short form that the MCP tools return to an AI agent.
 
-Each statement has a code for its topic, such as "fix", and the kind of its evidence. Its `proof` is
-a JSON Pointer (RFC 6901) to the supporting part of the `-o json` output.
+The answer is one line of JSON with a list of statements, the most important first, cut to a fixed
+length. Each statement has a `code` for its topic, such as "fix", a `text`, and the `kind` of its
+evidence. Its `proof` is a JSON Pointer (RFC 6901) into the `-o json` output, such as
+"/explanations/0/blockers/1". The agent can ask for that part, which `render_proof` returns.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -43,11 +45,12 @@ from kschedx.output.reports.what_if import WhatIfReport
 from kschedx.output.reports.why import WhyReport
 
 MAX_ANSWER_LENGTH: Final = 6000
-"""In characters: below 2,000 tokens, even with object names that take many tokens."""
+"""Maximum characters in an answer: below 2,000 tokens, even if object names take many tokens."""
 _MAX_TEXT_LENGTH: Final = 600
+"""Maximum number of characters in one text of an answer."""
 _MAX_COMMAND_LENGTH: Final = 1200
 """If a fix's commands have more characters, they are omitted: a cut command is unsafe."""
-_FRAMES: Final = {
+_SENTENCE_TEMPLATES: Final = {
     "assumed": "This assumes that {}",
     "at-the-end": "At the end, {}",
     "event": "The cluster has the {}",
@@ -61,9 +64,9 @@ _FRAMES: Final = {
     "simulated": "The simulation covers {}",
     "tried": "Preemption is tried on {}",
 }
-"""The sentence around the text of each kind of statement that is no clause by itself."""
-_LENGTHS: Final = (20, 10, 5, 3, 1)
-"""The lengths to which the lists of a proof are cut, one after the other, until it fits."""
+"""By statement code, the template that turns a text such as a noun phrase into a sentence."""
+_PROOF_LIST_LENGTHS: Final = (20, 10, 5, 3, 1)
+"""The lengths to which the lists in a proof are cut, tried in turn until the answer fits."""
 
 BriefReport = (
     WhyReport
@@ -81,34 +84,35 @@ BriefReport = (
 def render_brief(report: BriefReport, cluster: str = "", what_if: str = "") -> str:
     """Render a report for an AI agent, as one line of JSON.
 
-    The JSON has the verdict, and a list of statements: the card, and then further facts. `cluster`
-    is what was read, such as "context prod" or "cluster.json". `what_if` says that it was changed.
+    The JSON has the verdict, and as many statements as fit. `cluster` names the input, such as
+    "context prod" or "cluster.json". `what_if` is a note that the agent's changes were applied to a
+    copy of the cluster, or is empty.
     """
     report = printable_report(report)
-    answer: dict[str, Any] = {
-        "answer": _cut(report.message),
-        **(
-            {"verdict": report.assessment.verdict}
-            if isinstance(report, SimulationReport | RolloutList | CheckReport)
-            else {}
-        ),
-        **({"cluster": _cut(printable(cluster))} if cluster else {}),
-        **({"whatIf": _cut(printable(what_if))} if what_if else {}),
-        **({"cutShort": as_sentence(report.limit_note)} if report.cut_short else {}),
-        "scheduler": report.scheduler_name,
-        "statements": [],
-    }
-    left = MAX_ANSWER_LENGTH - len(_encode(answer))
-    left_out = 0
+    answer: dict[str, Any] = {"answer": _truncate(report.message)}
+    if isinstance(report, SimulationReport | RolloutList | CheckReport):
+        answer["verdict"] = report.assessment.verdict
+    if cluster:
+        answer["cluster"] = _truncate(printable(cluster))
+    if what_if:
+        answer["whatIf"] = _truncate(printable(what_if))
+    if report.cut_short:  # a search has stopped at its work limit
+        answer["cutShort"] = as_sentence(report.limit_note)
+    answer["scheduler"] = report.scheduler_name
+    answer["statements"] = []
+
+    remaining_length = MAX_ANSWER_LENGTH - len(_encode(answer))
+    omitted_count = 0
     for statement in without_repetitions(_statements(report)):
-        value = _plain(statement)
-        left -= len(_encode(value)) + 1
-        if left < 0:
-            left_out += 1
+        value = _statement_to_json(statement)
+        remaining_length -= len(_encode(value)) + 1  # 1 for the comma
+        # Once a statement does not fit, the less important ones after it are omitted too.
+        if remaining_length < 0:
+            omitted_count += 1
         else:
             answer["statements"].append(value)
-    if left_out:
-        answer["leftOut"] = f"{format_count(left_out, 'statement')}: ask about less at a time"
+    if omitted_count:
+        answer["leftOut"] = f"{format_count(omitted_count, 'statement')}: ask about less at a time"
     return _encode(answer)
 
 
@@ -118,7 +122,9 @@ def render_proof(report: BriefReport, pointer: str) -> str:
     Raises KschedxError if the report has no such part.
     """
     value: Any = document(printable_report(report))
-    for name in pointer.removeprefix("/").split("/") if pointer.strip("/") else ():
+    # A pointer that is empty or has only slashes selects the whole report.
+    path = pointer.removeprefix("/").split("/") if pointer.strip("/") else []
+    for name in path:
         try:
             value = value[int(name)] if isinstance(value, list) else value[name]
         except (KeyError, IndexError, ValueError, TypeError):
@@ -127,12 +133,13 @@ def render_proof(report: BriefReport, pointer: str) -> str:
                 f"this answer has no proof {pointer[:80]!r}",
                 hint="use the proof of a statement of the same answer",
             ) from None
-    for max_length in _LENGTHS:
+    for max_length in _PROOF_LIST_LENGTHS:
         text = _encode({"proof": pointer, "value": _shorten(value, max_length)})
         if len(text) <= MAX_ANSWER_LENGTH:
             return text
+    # Even with its lists cut, the value is too long. Offer the pointers to its children instead.
     names = value if isinstance(value, Mapping) else range(len(value))
-    parts = [f"{pointer.rstrip('/')}/{name}" for name in list(names)[: _LENGTHS[0]]]
+    parts = [f"{pointer.rstrip('/')}/{name}" for name in list(names)[: _PROOF_LIST_LENGTHS[0]]]
     return _encode({"proof": pointer, "tooLong": "ask for one of its parts", "parts": parts})
 
 
@@ -140,55 +147,58 @@ def _encode(value: object) -> str:
     return visible_json(msgspec.json.encode(value).decode())
 
 
-def _cut(text: str) -> str:
+def _truncate(text: str) -> str:
     return text if len(text) <= _MAX_TEXT_LENGTH else f"{text[: _MAX_TEXT_LENGTH - 1]}…"
 
 
-def _text(statement: BriefStatement) -> str:
-    """Return the text of a row as it is, and any other as sentences."""
+def _statement_text(statement: BriefStatement) -> str:
+    """Return the statement's text as a full sentence. A labelled row keeps its text as it is."""
     if statement.label is not None:
         return statement.text
-    return end_sentence(_FRAMES.get(statement.code, "{}").format(statement.text))
+    return end_sentence(_SENTENCE_TEMPLATES.get(statement.code, "{}").format(statement.text))
 
 
-def _plain(statement: BriefStatement) -> dict[str, Any]:
+def _statement_to_json(statement: BriefStatement) -> dict[str, Any]:
     value: dict[str, Any] = {"code": statement.code}
     if statement.label is not None:
         value["label"] = statement.label
-    value["text"] = _cut(_text(statement))
+    value["text"] = _truncate(_statement_text(statement))
     if statement.rows:
-        value["rows"] = list(map(_plain_row, statement.rows))
+        value["rows"] = list(map(_row_to_json, statement.rows))
+    # A statement with a source quotes a field of an object. It still stays "to-check" if its link
+    # to the problem is only a guess.
     is_reported = statement.source and statement.kind is not StatementKind.TO_CHECK
     value["kind"] = StatementKind.REPORTED if is_reported else statement.kind
     if source := statement.source:
         name = "/".join(filter(None, (source.namespace, source.name)))
-        value["source"] = _cut(f"{source.kind} {name}, {source.field}")
+        value["source"] = _truncate(f"{source.kind} {name}, {source.field}")
     if statement.commands:
-        value["commands"] = _uncut(statement.commands)
+        value["commands"] = _lines_or_note(statement.commands)
     if statement.target:
-        value["target"] = _cut(statement.target)
+        value["target"] = _truncate(statement.target)
     return {**value, "proof": statement.proof}
 
 
-def _plain_row(row: Row) -> dict[str, Any]:
-    value = {"label": row.label, "text": _cut(row.text)}
-    return {**value, "lines": _uncut(row.lines)} if row.lines else value
+def _row_to_json(row: Row) -> dict[str, Any]:
+    value = {"label": row.label, "text": _truncate(row.text)}
+    return {**value, "lines": _lines_or_note(row.lines)} if row.lines else value
 
 
-def _uncut(lines: Sequence[str]) -> Sequence[str] | str:
-    """Return all lines of commands or of a diff, or none of them."""
+def _lines_or_note(lines: Sequence[str]) -> Sequence[str] | str:
+    """Return the lines of commands or of a diff in full, or a note if they are too long."""
     return lines if sum(map(len, lines)) <= _MAX_COMMAND_LENGTH else "too long for this answer"
 
 
 def _shorten(value: Any, max_length: int) -> Any:
+    """Return a JSON value with long strings cut, and with at most `max_length` items per list."""
     if isinstance(value, Mapping):
         return {name: _shorten(part, max_length) for name, part in value.items()}
     if isinstance(value, list | tuple):
         parts = [_shorten(part, max_length) for part in value[:max_length]]
-        return (
-            parts if len(value) <= max_length else [*parts, f"and {len(value) - max_length} more"]
-        )
-    return _cut(value) if isinstance(value, str) else value
+        if len(value) > max_length:
+            parts.append(f"and {len(value) - max_length} more")
+        return parts
+    return _truncate(value) if isinstance(value, str) else value
 
 
 @singledispatch

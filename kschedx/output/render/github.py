@@ -1,4 +1,7 @@
-"""Renders a CheckReport as GitHub workflow commands, which annotate a pull request.
+"""Renders the report of `kschedx check` as GitHub workflow commands.
+
+GitHub Actions turns a log line such as `::error file=web.yaml,line=12::MESSAGE` into an annotation
+on that line of a pull request.
 
 Upstream: actions/toolkit packages/core/src/command.ts (escapeData, escapeProperty).
 """
@@ -25,10 +28,11 @@ def _lines(report: CheckReport) -> Iterator[str]:
     for finding in report.findings:
         yield _command(finding)
     for text in (report.message, *report.left_out, *report.notes):
-        yield " ".join(text.split())
+        yield " ".join(text.split())  # each text becomes a single log line
 
 
 def _command(finding: Finding) -> str:
+    """Return the workflow command for a finding, with its file and line if they are known."""
     properties = {"title": f"{finding.rule}: {finding.object}"}
     place = finding.points_at
     if place is not None:
@@ -36,13 +40,16 @@ def _command(finding: Finding) -> str:
         if place.line:
             properties["line"] = str(place.line)
             properties["col"] = str(place.column or 1)
-    options = ",".join(f"{name}={_property(properties[name])}" for name in sorted(properties))
-    return f"::{_COMMANDS[finding.severity]} {options}::{_data(chr(10).join(finding.lines))}"
+    options = ",".join(
+        f"{name}={_escape_property(properties[name])}" for name in sorted(properties)
+    )
+    message = _escape_data("\n".join(finding.lines))
+    return f"::{_COMMANDS[finding.severity]} {options}::{message}"
 
 
-def _data(text: str) -> str:
+def _escape_data(text: str) -> str:
     return text.replace("%", "%25").replace("\r", "%0D").replace("\n", "%0A")
 
 
-def _property(text: str) -> str:
-    return _data(text).replace(":", "%3A").replace(",", "%2C")
+def _escape_property(text: str) -> str:
+    return _escape_data(text).replace(":", "%3A").replace(",", "%2C")

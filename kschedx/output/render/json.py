@@ -1,4 +1,8 @@
-"""Renders any report as JSON. The fields of the report's classes become the JSON keys."""
+"""Renders any report as JSON. The fields of the report's classes become the JSON keys.
+
+Keys are in camelCase. The markers of `kschedx.base.published` make exceptions: a `Hidden` field is
+left out, a `@published` property is included, and a list of `NodeNames` is cut and gets a count.
+"""
 
 import enum
 from collections.abc import Mapping
@@ -15,7 +19,7 @@ from kschedx.base.words import visible_json
 API_VERSION: Final = "kschedx.io/v1"
 MAX_NODE_NAMES: Final = 20
 """Maximum number of node names that a list in JSON shows. The full count is always included."""
-_PLAIN: Final = frozenset({str, int, float, bool, type(None)})
+_JSON_SCALAR_TYPES: Final = frozenset({str, int, float, bool, type(None)})
 
 
 def render_json(report: object) -> str:
@@ -26,14 +30,16 @@ def render_json(report: object) -> str:
 
 def document(report: object) -> dict[str, Any]:
     """Convert a report into plain JSON values. `kind` is the name of the report's class."""
-    return {"apiVersion": API_VERSION, "kind": type(report).__name__, **_value(report)}
+    return {"apiVersion": API_VERSION, "kind": type(report).__name__, **_convert(report)}
 
 
 class PublishedField(NamedTuple):
     """A member of a record class that appears in the JSON output."""
 
     name: str
+    """The attribute's name, such as "node_count"."""
     key: str
+    """The JSON key, such as "nodeCount"."""
     marker: str
     """One of the markers in kschedx.base.published, such as SHORTENED; "" for none."""
 
@@ -46,17 +52,16 @@ def members(kind: type[Record]) -> tuple[PublishedField, ...]:
     """
     hints = get_type_hints(kind, include_extras=True)
     names = list(kind.__struct_fields__)
-    names += [
-        name
-        for base in reversed(kind.__mro__)
-        for name, value in vars(base).items()
-        if isinstance(value, published)
-    ]
-    names = list(dict.fromkeys(names))
-    markers = {name: next(iter(getattr(hints.get(name), "__metadata__", ())), "") for name in names}
-    return tuple(
-        PublishedField(n, camel_case(n), markers[n]) for n in names if markers[n] != HIDDEN
-    )
+    for base in reversed(kind.__mro__):
+        names += [name for name, value in vars(base).items() if isinstance(value, published)]
+    fields = []
+    for name in dict.fromkeys(names):  # an overridden property occurs twice
+        # A marker is the first metadata of an annotation such as Annotated[str, HIDDEN].
+        metadata: tuple[str, ...] = getattr(hints.get(name), "__metadata__", ())
+        marker = metadata[0] if metadata else ""
+        if marker != HIDDEN:
+            fields.append(PublishedField(name, camel_case(name), marker))
+    return tuple(fields)
 
 
 @cache
@@ -78,38 +83,42 @@ def count_key(key: str) -> str:
     return f"{key.removesuffix('s')}Count"
 
 
-def _value(value: Any) -> Any:
+def _convert(value: Any) -> Any:
+    """Convert any part of a report into dicts, lists and JSON scalars."""
     kind = type(value)
-    if kind in _PLAIN:
+    if kind in _JSON_SCALAR_TYPES:
         return value
     if issubclass(kind, Record):
-        return _object(value)
+        return _convert_record(value)
     if isinstance(value, enum.Enum):
         return code(value)
     if isinstance(value, Mapping):
-        return {str(key): _value(item) for key, item in value.items()}
-    if isinstance(value, tuple) and hasattr(value, "_asdict"):
+        return {str(key): _convert(item) for key, item in value.items()}
+    if isinstance(value, tuple) and hasattr(value, "_asdict"):  # a named tuple
         return _convert_mapping(value._asdict())
     if isinstance(value, tuple | list):
-        return [_value(item) for item in value]
+        return [_convert(item) for item in value]
     if isinstance(value, frozenset | set):
-        return sorted(map(_value, value))
+        return sorted(map(_convert, value))
     if isinstance(value, Fraction):
         return round(float(value), 3)
     return value
 
 
-def _object(item: Any) -> dict[str, Any]:
+def _convert_record(record: Any) -> dict[str, Any]:
     published_values: dict[str, Any] = {}
-    for name, key, marker in members(item.__class__):
-        value = getattr(item, name)
+    for name, key, marker in members(record.__class__):
+        value = getattr(record, name)
         if marker == SHORTENED:
             published_values[count_key(key)] = len(value)
             published_values[key] = list(value[:MAX_NODE_NAMES])
+        elif marker == NAMED:  # a mapping whose keys are snake_case names
+            published_values[key] = _convert_mapping(value)
         else:
-            published_values[key] = _convert_mapping(value) if marker == NAMED else _value(value)
+            published_values[key] = _convert(value)
     return published_values
 
 
 def _convert_mapping(values: Mapping[str, Any]) -> dict[str, Any]:
-    return {camel_case(name): _value(value) for name, value in values.items()}
+    """Convert a mapping whose keys are snake_case names, and turn these into camelCase."""
+    return {camel_case(name): _convert(value) for name, value in values.items()}

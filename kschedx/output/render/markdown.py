@@ -1,4 +1,9 @@
-"""Renders a CheckReport as Markdown, for a pull request comment or a job summary."""
+"""Renders the report of `kschedx check` as Markdown, for a pull request comment or a job summary.
+
+Each problem becomes a collapsible "card": a verdict, labelled rows such as "Needs: 2 cpu", and
+numbered fixes. Names and messages come from the checked manifests and the cluster, so all text is
+escaped. It must not be able to add formatting, HTML or @-mentions to the comment.
+"""
 
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
@@ -10,134 +15,172 @@ from kschedx.output.reports.cards.card import WhatToDo
 from kschedx.output.reports.cards.check import by_kind, problem_card, summary_of
 from kschedx.output.reports.check import CheckReport, Problem
 
-_SPECIAL: Final = lazy_compile(r"([\\`*_{}\[\]#!|~])")
+_MARKDOWN_CHARACTER: Final = lazy_compile(r"([\\`*_{}\[\]#!|~])")
+"""Matches a character that has a meaning in Markdown."""
 _BACKTICKS: Final = lazy_compile("`+")
 MAX_PROBLEMS: Final = 100
+"""Maximum number of cards, and of objects in the table of one card."""
 _MAX_LENGTH: Final = 60_000
 """Maximum number of characters in the cards, because GitHub limits a comment to 65,536."""
-_MAX_UNFOLDED: Final = 3
+_MAX_OPEN_CARDS: Final = 3
+"""The number of cards at the top that are shown expanded."""
 
 
 def render_markdown(report: CheckReport, source: str = "") -> str:
-    """Render a heading, the summary, and the card of each problem. Later cards are folded.
+    """Render a heading, the summary, and the card of each problem. Later cards are collapsed.
 
-    `source` says what was read.
+    `source` names the input that the cluster was read from, such as "context prod".
     """
     verdict = "failed" if report.failed else "passed"
-    problems = list(by_kind(report.problems))
-    cards = list(_cards_within_limit(problems))
-    more = [f"and {len(problems) - len(cards)} more"] if problems[len(cards) :] else []
-    read = [f"Read from {source}."] if source else []
+    groups = list(by_kind(report.problems))
+    cards = list(_cards_within_limit(groups))
+    closing_lines = []
+    if len(groups) > len(cards):
+        closing_lines.append(f"and {len(groups) - len(cards)} more")
+    closing_lines += [*report.left_out, *report.notes]
+    if source:
+        closing_lines.append(f"Read from {source}.")
     blocks = (
         f"### kschedx check {verdict}",
-        f"{_text(report.message)} Simulated with {_text(report.scheduler_name)}.",
+        f"{_escape(report.message)} Simulated with {_escape(report.scheduler_name)}.",
         *cards,
-        *map(_text, (*more, *report.left_out, *report.notes, *read)),
+        *map(_escape, closing_lines),
     )
     return "\n\n".join(blocks) + "\n"
 
 
-def _cards_within_limit(problems: Sequence[Sequence[Problem]]) -> Iterator[str]:
+def _cards_within_limit(groups: Sequence[Sequence[Problem]]) -> Iterator[str]:
+    """Yield a card for each group of problems, until the comment would get too long.
+
+    A group is either one problem, or many similar notes, which are summed up in a single line.
+    """
     length = 0
-    for place, alike in enumerate(problems[:MAX_PROBLEMS]):
-        if alike[1:]:
-            card = f"`{alike[0].severity}[{alike[0].rule}]` {_text(summary_of(alike))}"
+    for index, group in enumerate(groups[:MAX_PROBLEMS]):
+        first = group[0]
+        if len(group) > 1:
+            card = f"`{first.severity}[{first.rule}]` {_escape(summary_of(group))}"
         else:
-            card = "\n\n".join(filter(None, _card(alike[0], is_open=place < _MAX_UNFOLDED)))
+            card = "\n\n".join(filter(None, _card_blocks(first, is_open=index < _MAX_OPEN_CARDS)))
         length += len(card)
         if length > _MAX_LENGTH:
             return
         yield card
 
 
-def _card(problem: Problem, *, is_open: bool) -> Iterator[str]:
+def _card_blocks(problem: Problem, *, is_open: bool) -> Iterator[str]:
     """Yield the blocks of one problem's card. Some may be empty."""
     card = problem_card(problem)
-    title = f"<code>{problem.severity}[{problem.rule}]</code> {_in_tag(card.verdict)}"
+    title = f"<code>{problem.severity}[{problem.rule}]</code> {_escape_in_tag(card.verdict)}"
     yield f"<details{' open' if is_open else ''}><summary>{title}</summary>"
-    yield from _places(problem)
-    yield "\n".join(_rows(row for row in card.rows if not row.is_detail))
-    yield from _table(card.table)
-    yield _text(card.outlook)
-    yield from _what_to_do(card.what_to_do) if card.what_to_do else ()
-    if details := "\n".join(_rows(row for row in card.rows if row.is_detail)):
+    yield from _position_blocks(problem)
+    yield "\n".join(_row_bullets(row for row in card.rows if not row.is_detail))
+    yield from _effect_table(card.table)
+    yield _escape(card.outlook)
+    if card.what_to_do:
+        yield from _fix_blocks(card.what_to_do)
+    if details := "\n".join(_row_bullets(row for row in card.rows if row.is_detail)):
         yield from ("<details><summary>Details</summary>", details, "</details>")
     yield "</details>"
 
 
-def _places(problem: Problem) -> Iterator[str]:
-    """Yield a table of several objects, or else the position of the only one and its excerpt."""
-    if problem.objects[1:]:
+def _position_blocks(problem: Problem) -> Iterator[str]:
+    """Yield the blocks that say where the problem is in the manifests.
+
+    Several objects get a table. A single object gets its position, and the faulty line if known.
+    """
+    if len(problem.objects) > 1:
         shown = problem.objects[:MAX_PROBLEMS]
-        rows = (
-            f"| {_text(str(each.object))} | {_code(each.position)} | {_text(each.effect)} |"
-            for each in shown
-        )
-        yield "\n".join(("| object | place | effect |", "|---|---|---|", *rows))
-        yield f"and {more} more" if (more := len(problem.objects) - len(shown)) else ""
+        lines = ["| object | place | effect |", "|---|---|---|"]
+        for item in shown:
+            name = _escape(str(item.object))
+            lines.append(f"| {name} | {_inline_code(item.position)} | {_escape(item.effect)} |")
+        yield "\n".join(lines)
+        omitted_count = len(problem.objects) - len(shown)
+        if omitted_count:
+            yield f"and {omitted_count} more"
     elif (field := problem.field) is None:
-        yield _code(problem.position)
+        yield _inline_code(problem.position)
     else:
-        template = f", rendered from {_code(field.template)}" if field.template else ""
-        yield f"{_code(problem.position)}{template}"
+        template = f", rendered from {_inline_code(field.template)}" if field.template else ""
+        yield f"{_inline_code(problem.position)}{template}"
         yield "\n".join(_code_block([f"{field.before.lstrip()}{field.text}{field.after}"], "yaml"))
 
 
-def _table(table: EffectTable) -> Iterator[str]:
-    if not table.is_detail:
-        shown = ((*line.cells, line.note) for line in table.lines if not line.is_detail)
-        head = [text.capitalize() for text in (*HEADINGS, "why")]
-        lines = [f"| {' | '.join(map(_text, cells))} |" for cells in (head, *shown)]
-        yield "\n".join((lines[0], "|---" * len(head) + "|", *lines[1:]))
-        yield from (f"- {_text(sentence)}" for sentence in table.rest)
+def _effect_table(table: EffectTable) -> Iterator[str]:
+    """Yield the table of each workload's Ready pods, unless it has only minor lines or none."""
+    if table.is_detail:
+        return
+    headings = [text.capitalize() for text in (*HEADINGS, "why")]
+    lines = [_table_line(headings), "|---" * len(headings) + "|"]
+    for line in table.lines:
+        if not line.is_detail:
+            lines.append(_table_line((*line.cells, line.note)))
+    yield "\n".join(lines)
+    yield from (f"- {_escape(sentence)}" for sentence in table.rest)
 
 
-def _what_to_do(to_do: WhatToDo) -> Iterator[str]:
+def _table_line(cells: Iterable[str]) -> str:
+    return f"| {' | '.join(map(_escape, cells))} |"
+
+
+def _fix_blocks(to_do: WhatToDo) -> Iterator[str]:
+    """Yield a heading and the numbered list of fixes; nothing if there is no fix to show."""
     lines = []
-    for place, (number, fix) in enumerate(to_do.shown(details=False)):
-        start = f"{number}. "
-        lines.append(start + _text(fix.action_after_others if place else fix.action))
-        rows = _rows(row for row in fix.rows if not row.is_detail)
-        lines += (" " * len(start) + line for line in rows)
+    for index, (number, fix) in enumerate(to_do.shown(details=False)):
+        prefix = f"{number}. "
+        lines.append(prefix + _escape(fix.action_after_others if index else fix.action))
+        rows = _row_bullets(row for row in fix.rows if not row.is_detail)
+        lines += (" " * len(prefix) + line for line in rows)
     if lines:
         yield f"**{to_do.heading}**"
         yield "\n".join(lines)
 
 
-def _rows(rows: Iterable[Row]) -> Iterator[str]:
-    """Yield the lines of a list. Commands and diffs follow the text that has their label."""
-    previous = None
+def _row_bullets(rows: Iterable[Row]) -> Iterator[str]:
+    """Yield a bullet for each row, with the row's commands or diff in a code block below it.
+
+    A row without text continues the previous bullet if that has the same label.
+    """
+    previous_label = None
     for row in rows:
-        if row.text or row.label is not previous:
-            yield f"* **{row.label}:** {_text(row.text)}".rstrip()
-        previous = row.label
+        if row.text or row.label is not previous_label:
+            yield f"* **{row.label}:** {_escape(row.text)}".rstrip()
+        previous_label = row.label
         language = "diff" if row.label is Label.IN_GIT else "sh"
         yield from (f"  {line}" for line in _code_block(row.lines, language))
 
 
 def _code_block(lines: Sequence[str], language: str) -> list[str]:
-    """Return the lines in a fence that is longer than any in them, so that none can close it."""
+    """Return the lines as a fenced code block; an empty list if there are no lines.
+
+    The fence is longer than any run of backticks in the lines, so that none of them can close it.
+    """
     text = "\n".join(lines)
     fence = "`" * max([3, *(len(run) + 1 for run in _BACKTICKS.findall(text))])
     return [f"{fence}{language}", *text.splitlines(), fence] if lines else []
 
 
-def _html(text: str) -> str:
+def _escape_html(text: str) -> str:
     """Escape text so that it produces no HTML and no @-mentions."""
     escaped = text.replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")
     return " ".join(escaped.split()).replace("@", "@\N{ZERO WIDTH SPACE}")
 
 
-def _in_tag(text: str) -> str:
-    """Escape text inside HTML, where some viewers read Markdown and others show backslashes."""
-    return _SPECIAL.sub(lambda special: f"&#{ord(special[0])};", _html(text))
+def _escape_in_tag(text: str) -> str:
+    """Escape text that stands inside an HTML tag.
+
+    Some viewers interpret Markdown there, and others would show backslash escapes literally. HTML
+    entities work in both.
+    """
+    return _MARKDOWN_CHARACTER.sub(lambda special: f"&#{ord(special[0])};", _escape_html(text))
 
 
-def _text(text: str) -> str:
-    return _html(_SPECIAL.sub(r"\\\1", text))
+def _escape(text: str) -> str:
+    """Escape text so that Markdown shows it literally."""
+    return _escape_html(_MARKDOWN_CHARACTER.sub(r"\\\1", text))
 
 
-def _code(text: str) -> str:
+def _inline_code(text: str) -> str:
     """Format text as inline code, without characters that would end it or its table cell."""
     plain = " ".join(text.split()).replace("`", "'").replace("|", "\\|")
     return f"`{plain}`" if plain else ""

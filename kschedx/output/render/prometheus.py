@@ -1,4 +1,9 @@
-"""Renders a WatchReport in Prometheus' text format."""
+"""Renders the report of `kschedx watch` as metrics in Prometheus' text format.
+
+A typical sample is `kschedx_pending_pods{namespace="prod",workload="Deployment/web",cause="..."}
+3`. The report's `workloads` have Pending pods. Its `faulty` workloads are stuck, or lack pods that
+were never created.
+"""
 
 from collections.abc import Callable, Iterator
 from typing import Final
@@ -7,24 +12,25 @@ from kschedx.output.reports.printable import printable_report
 from kschedx.output.reports.watch import FaultyWorkload, PendingWorkload, WatchReport
 
 CONTENT_TYPE: Final = "text/plain; version=0.0.4; charset=utf-8"
-_GAUGES: Final[dict[str, tuple[str, Callable[[PendingWorkload], int | None]]]] = {
+_PENDING_GAUGES: Final[dict[str, tuple[str, Callable[[PendingWorkload], int | None]]]] = {
     "kschedx_pending_pods": (
         "Pending pods of a workload, by the code of the most important cause.",
-        lambda each: each.pods,
+        lambda workload: workload.pods,
     ),
     "kschedx_pending_pods_preemption_helps": (
         "How many of them preemption would make room for.",
-        lambda each: each.preemption_helps,
+        lambda workload: workload.preemption_helps,
     ),
     "kschedx_pending_pods_new_node_helps": (
         "How many of them would fit one more node like an existing one.",
-        lambda each: each.new_node_helps,
+        lambda workload: workload.new_node_helps,
     ),
     "kschedx_pending_seconds": (
         "Age of the oldest of them.",
-        lambda each: each.seconds,
+        lambda workload: workload.seconds,
     ),
 }
+"""For each gauge on Pending pods, its help text and the function that gets its value."""
 
 
 def render_metrics(report: WatchReport, *, read_at: float, errors: int) -> str:
@@ -37,34 +43,44 @@ def render_metrics(report: WatchReport, *, read_at: float, errors: int) -> str:
 
 
 def _lines(report: WatchReport, read_at: float, errors: int) -> Iterator[str]:
-    for name, (text, value) in _GAUGES.items():
-        yield from _head(name, "gauge", text)
-        for each in report.workloads:
-            if (number := value(each)) is not None:  # alerts must not take None for 0
-                yield _sample(name, each, number)
+    for name, (help_text, value_of) in _PENDING_GAUGES.items():
+        yield from _header(name, "gauge", help_text)
+        for workload in report.workloads:
+            value = value_of(workload)
+            # An unknown value gets no sample, so that alerts do not mistake it for 0.
+            if value is not None:
+                yield _sample(name, workload, value)
+
     name = "kschedx_missing_pods"
-    yield from _head(name, "gauge", "Pods of a workload that are not created, by the diagnosis.")
-    yield from (_sample(name, each, each.pods) for each in report.faulty if each.pods)
+    yield from _header(name, "gauge", "Pods of a workload that are not created, by the diagnosis.")
+    yield from (_sample(name, faulty, faulty.pods) for faulty in report.faulty if faulty.pods)
+
     name = "kschedx_workload_stuck"
-    yield from _head(name, "gauge", "1 for a workload that lacks no pod but is stuck.")
-    yield from (_sample(name, each, 1) for each in report.faulty if not each.pods)
+    yield from _header(name, "gauge", "1 for a workload that lacks no pod but is stuck.")
+    yield from (_sample(name, faulty, 1) for faulty in report.faulty if not faulty.pods)
+
     name = "kschedx_last_read_timestamp_seconds"
-    yield from _head(name, "gauge", "When the cluster was last read without an error.")
+    yield from _header(name, "gauge", "When the cluster was last read without an error.")
     yield f"{name} {read_at:.0f}"
+
     name = "kschedx_read_errors_total"
-    yield from _head(name, "counter", "How often the cluster could not be read.")
+    yield from _header(name, "counter", "How often the cluster could not be read.")
     yield f"{name} {errors}"
 
 
-def _sample(name: str, each: PendingWorkload | FaultyWorkload, number: int) -> str:
-    labels = {"namespace": each.namespace, "workload": each.workload, "cause": each.cause}
-    shown = ",".join(f'{key}="{_escape(label)}"' for key, label in labels.items())
-    return f"{name}{{{shown}}} {number}"
+def _sample(name: str, workload: PendingWorkload | FaultyWorkload, value: int) -> str:
+    labels = {
+        "namespace": workload.namespace,
+        "workload": workload.workload,
+        "cause": workload.cause,
+    }
+    label_text = ",".join(f'{key}="{_escape(label)}"' for key, label in labels.items())
+    return f"{name}{{{label_text}}} {value}"
 
 
-def _head(name: str, kind: str, text: str) -> Iterator[str]:
-    yield f"# HELP {name} {text}"
-    yield f"# TYPE {name} {kind}"
+def _header(name: str, metric_type: str, help_text: str) -> Iterator[str]:
+    yield f"# HELP {name} {help_text}"
+    yield f"# TYPE {name} {metric_type}"
 
 
 def _escape(label: str) -> str:

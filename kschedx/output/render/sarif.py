@@ -1,4 +1,7 @@
-"""Renders a CheckReport as SARIF 2.1.0, for code scanning tools.
+"""Renders the report of `kschedx check` as SARIF 2.1.0, for code scanning tools.
+
+Each finding, which is one violation of a rule by one object, becomes a SARIF result that points at
+its line in the manifests.
 
 Upstream: OASIS Static Analysis Results Interchange Format 2.1.0.
 """
@@ -17,7 +20,8 @@ from kschedx.output.reports.check import CheckReport
 SCHEMA: Final = (
     "https://docs.oasis-open.org/sarif/sarif/v2.1.0/errata01/os/schemas/sarif-schema-2.1.0.json"
 )
-_INDEX: Final = {rule.code: index for index, rule in enumerate(RULES)}
+_RULE_INDEXES: Final = {rule.code: index for index, rule in enumerate(RULES)}
+"""The position of each rule in the run's list of rules, by its code."""
 
 
 def render_sarif(report: CheckReport, version: str) -> str:
@@ -58,24 +62,28 @@ def _rule(rule: CheckRule) -> dict[str, Any]:
 def _result(finding: Finding) -> dict[str, Any]:
     return {
         "ruleId": finding.rule,
-        "ruleIndex": _INDEX[finding.rule],
+        "ruleIndex": _RULE_INDEXES[finding.rule],
         "level": finding.severity.value,
         "message": {"text": "\n".join(finding.lines)},
         "locations": [_location(finding, finding.points_at)],
+        # With the fingerprint, a code scanning tool can recognize the finding in a later run.
         "partialFingerprints": {"kschedxFinding/v1": finding.fingerprint},
     }
 
 
 def _location(finding: Finding, place: Source | None) -> dict[str, Any]:
+    """Return the SARIF location of a finding: its object, and its file and line if known."""
     name = str(finding.object)
     location: dict[str, Any] = {
         "logicalLocations": [{"fullyQualifiedName": name, "kind": "object"}]
     }
     if place is not None:
         physical: dict[str, Any] = {"artifactLocation": {"uri": _artifact_uri(place.file)}}
-        if place.line:
+        if place.line:  # 0 means unknown, for the column too
             region = {"startLine": place.line}
-            physical["region"] = region | ({"startColumn": place.column} if place.column else {})
+            if place.column:
+                region["startColumn"] = place.column
+            physical["region"] = region
         location["physicalLocation"] = physical
     return location
 

@@ -23,11 +23,16 @@ ROLLOUTS: Final = {
     RolloutOutcome.HELD: "waits",
     RolloutOutcome.COMPLETES: "right",
 }
+"""The tone in which each outcome of a simulated rollout is shown."""
 SEVERITIES: Final = {Severity.ERROR: "wrong", Severity.WARNING: "waits", Severity.NOTE: "quiet"}
+"""The tone in which each severity of a finding of `kschedx check` is shown."""
 
 
 def of_check(report: CheckReport) -> str:
-    """Return the tone in which the headline of `check` is shown."""
+    """Return the tone of the headline of `kschedx check`.
+
+    A check that passes, but with a verdict other than OK, is neutral.
+    """
     if report.failed:
         return "wrong"
     return "right" if report.assessment.verdict is Verdict.OK else "headline"

@@ -1,4 +1,7 @@
-"""The colours in which `kschedx why --node` shows the result of each rule.
+"""The colours in which `kschedx why --node` shows the result of each scheduler plugin.
+
+The values are "tones", which both the text and the HTML output map to colours: "right" is good,
+"wrong" is bad, "waits" is undecided and "quiet" is less important.
 
 This is separate from the module `tones`, so that `why` need not import the reports of all commands.
 """

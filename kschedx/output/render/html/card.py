@@ -1,4 +1,9 @@
-"""Lays out a card as HTML. What --details adds in a terminal, a checkbox reveals here."""
+"""Lays out a card as HTML.
+
+A card is an answer as people read it: a verdict, labelled rows such as "Needs: 2 cpu", and numbered
+fixes. A part with `is_detail` is one that a terminal shows only with --details. Here it is always
+in the page, and page.css hides it until the reader ticks the checkbox "Show details".
+"""
 
 from collections.abc import Iterator, Sequence
 from itertools import groupby
@@ -10,55 +15,60 @@ from kschedx.diagnosis.rows.row import Label, Row, Usage
 from kschedx.output.render.html.markup import Markup, concatenate, tag
 from kschedx.output.reports.cards.card import Card, CardEntry, Moment, NextQuestion, WhatToDo
 
-_DETAIL: Final = "detail"
-"""The class of what is shown only with the details."""
-_SHORT: Final = "short"
-"""The class of what the details replace."""
+_DETAIL_CLASS: Final = "detail"
+"""The CSS class of elements that are shown only if "Show details" is ticked."""
+_SHORT_CLASS: Final = "short"
+"""The CSS class of summaries that are shown only if "Show details" is not ticked."""
 _DIFF_CLASSES: Final = {"+": "added", "-": "removed"}
 _LABEL_CLASSES: Final = {Label.HARM: "waits", Label.UNSURE: "waits"}
+"""The labels that are highlighted. "waits" is the CSS class of the warning colour."""
 
 
 def render_card(card: Card, *, level: int = 1, excerpt: str = "", source: str = "") -> Markup:
-    """Render a card, with its verdict as a heading of this `level`.
+    """Render a card, with its verdict as a heading of this `level`, such as 2 for <h2>.
 
-    `excerpt` stands between the verdict and the rows. `source` says what was read.
+    `excerpt` is content to insert between the verdict and the rows. `source` names the input for
+    the footer, such as "context prod".
     """
     entries = _entries(card.entries, card.more_entries)
-    reports = tag("ul", *(tag("li", text) for text in card.also_reported))
+    also_reported = tag("ul", *(tag("li", text) for text in card.also_reported))
     return tag(
         "article",
         tag(f"h{level}", card.verdict, class_=f"verdict {card.tone}"),
         excerpt,
         render_rows(card.rows),
         _table(card.table),
+        # Entries with a heading are a side matter, and follow the fixes instead.
         "" if card.entries_heading else entries,
         _timeline(card.timeline),
         tag("p", card.outlook) if card.outlook else "",
-        _headed("Also reported", reports, level + 1) if card.also_reported else "",
+        _with_heading("Also reported", also_reported, level + 1) if card.also_reported else "",
         render_what_to_do(card.what_to_do, level=level + 1) if card.what_to_do else "",
-        _headed(card.entries_heading, entries, level + 1) if card.entries_heading else "",
+        _with_heading(card.entries_heading, entries, level + 1) if card.entries_heading else "",
         _next_question(card.next_question) if card.next_question else "",
         _footer(card, source),
         class_="card",
     )
 
 
-def _headed(heading: str, content: str, level: int) -> Markup:
+def _with_heading(heading: str, content: str, level: int) -> Markup:
+    """Put a heading above the content. Return empty markup if there is no content."""
     return concatenate((tag(f"h{level}", heading), content)) if content else Markup()
 
 
 def _classes(name: str = "", *, is_detail: bool) -> str:
-    return f"{name} {_DETAIL}".strip() if is_detail else name
+    """Return the value of a `class` attribute: `name`, and for a detail also `_DETAIL_CLASS`."""
+    return f"{name} {_DETAIL_CLASS}".strip() if is_detail else name
 
 
 def render_rows(rows: Sequence[Row]) -> Markup:
-    """Render aligned rows. Neighbours with the same label share it."""
+    """Render labelled rows as a description list. Consecutive rows with one label share it."""
     groups = []
-    for label, neighbours in groupby(rows, key=lambda row: row.label):
-        same = list(neighbours)
-        name = tag("dt", label, class_=_LABEL_CLASSES.get(label, ""))
-        classes = _classes(is_detail=all(row.is_detail for row in same))
-        groups.append(tag("div", name, *map(_row, same), class_=classes))
+    for label, consecutive_rows in groupby(rows, key=lambda row: row.label):
+        group = list(consecutive_rows)
+        term = tag("dt", label, class_=_LABEL_CLASSES.get(label, ""))
+        classes = _classes(is_detail=all(row.is_detail for row in group))
+        groups.append(tag("div", term, *map(_row, group), class_=classes))
     classes = _classes("rows", is_detail=all(row.is_detail for row in rows))
     return tag("dl", *groups, class_=classes) if groups else Markup()
 
@@ -66,18 +76,19 @@ def render_rows(rows: Sequence[Row]) -> Markup:
 def _row(row: Row) -> Markup:
     return tag(
         "dd",
-        _bar(row.usage) if row.usage else "",
+        _usage_bar(row.usage) if row.usage else "",
         row.text,
         _diff(row.lines) if row.label is Label.IN_GIT else _commands(row.lines),
         class_=_classes(is_detail=row.is_detail),
     )
 
 
-def _bar(usage: Usage) -> Markup:
-    used = min(100, 100 * usage.used // max(1, usage.total))
-    whole = tag("rect", width="100%", height="100%", class_="free")
-    part = tag("rect", width=f"{used}%", height="100%", class_="own")
-    return tag("svg", whole, part, class_="bar", aria_hidden="true")
+def _usage_bar(usage: Usage) -> Markup:
+    """Draw a bar that shows how much of a node's resource is requested."""
+    used_percent = min(100, 100 * usage.used // max(1, usage.total))
+    background = tag("rect", width="100%", height="100%", class_="free")
+    used_part = tag("rect", width=f"{used_percent}%", height="100%", class_="own")
+    return tag("svg", background, used_part, class_="bar", aria_hidden="true")
 
 
 def _diff(lines: Sequence[str]) -> Markup:
@@ -90,70 +101,76 @@ def _commands(lines: Sequence[str]) -> Markup:
     if not lines:
         return Markup()
     button = tag("button", "Copy", type="button", class_="copy", hidden=True)
-    *first, last = "\n".join(lines).split("\n")  # a last line feed would run a pasted command
-    spans = (tag("span", line) for line in (*(f"{line}\n" for line in first), last))
+    # An item of `lines` may itself have several lines. The last line gets no line feed, with which
+    # a terminal would run the command as soon as it is pasted.
+    *earlier_lines, last_line = "\n".join(lines).split("\n")
+    spans = [tag("span", f"{line}\n") for line in earlier_lines]
+    spans.append(tag("span", last_line))
     return tag("div", button, tag("pre", tag("code", *spans)), class_="commands")
 
 
 def _table(table: EffectTable) -> Markup:
+    """Render the table of each workload's Ready pods: now, at their lowest, and at the end."""
     if not table.lines:
         return Markup()
     head = tag("tr", *(tag("th", text.capitalize(), scope="col") for text in (*HEADINGS, "why")))
-    lines = (
-        tag(
-            "tr",
-            *(tag("td", text) for text in (*line.cells, line.note)),
-            class_=_classes("waits" if line.is_serious else "", is_detail=line.is_detail),
-        )
-        for line in table.lines
-    )
-    rest = tag("p", " ".join(table.rest), class_=_SHORT) if table.rest else ""
-    whole = tag("table", tag("thead", head), tag("tbody", *lines))
-    return tag("div", whole, rest, class_=_classes("effects wide", is_detail=table.is_detail))
+    rows = []
+    for line in table.lines:
+        cells = (tag("td", text) for text in (*line.cells, line.note))
+        classes = _classes("waits" if line.is_serious else "", is_detail=line.is_detail)
+        rows.append(tag("tr", *cells, class_=classes))
+    # `rest` sums up the workloads that only the details list.
+    summary = tag("p", " ".join(table.rest), class_=_SHORT_CLASS) if table.rest else ""
+    element = tag("table", tag("thead", head), tag("tbody", *rows))
+    return tag("div", element, summary, class_=_classes("effects wide", is_detail=table.is_detail))
 
 
 def _entries(entries: Sequence[CardEntry], more: str) -> Markup:
+    """Render a card's list of causes, workloads or queues.
+
+    `more` is a text such as "and 3 more reasons", or is empty.
+    """
     if not entries:
         return Markup()
-    items = (
-        tag(
-            "li",
-            tag("b", entry.key),
-            tag(
-                "div",
-                tag("p", entry.title, class_="title" if entry.text else ""),
-                tag("p", entry.text) if entry.text else "",
-                render_rows(entry.rows),
-            ),
-            class_=_classes(is_detail=entry.is_detail),
-        )
-        for entry in entries
-    )
+    listing = tag("ul", *map(_entry, entries), class_="entries")
+    if not more:
+        return listing
+    # If the details show further entries, they replace the text that counts them.
     has_details = any(entry.is_detail for entry in entries)
-    rest = tag("p", more, class_=_SHORT if has_details else "") if more else ""
-    return concatenate((tag("ul", *items, class_="entries"), rest))
+    return concatenate((listing, tag("p", more, class_=_SHORT_CLASS if has_details else "")))
+
+
+def _entry(entry: CardEntry) -> Markup:
+    body = tag(
+        "div",
+        tag("p", entry.title, class_="title" if entry.text else ""),
+        tag("p", entry.text) if entry.text else "",
+        render_rows(entry.rows),
+    )
+    return tag("li", tag("b", entry.key), body, class_=_classes(is_detail=entry.is_detail))
 
 
 def _timeline(timeline: Sequence[Moment]) -> Markup:
-    moments = [tag("li", tag("span", each.time), tag("span", each.text)) for each in timeline]
+    moments = [tag("li", tag("span", moment.time), tag("span", moment.text)) for moment in timeline]
     return tag("ol", *moments, class_="moments") if moments else Markup()
 
 
 def render_what_to_do(to_do: WhatToDo, *, level: int) -> Markup:
     """Render the numbered fixes below a heading of this `level`, and what not to do."""
-    shown = len(list(to_do.shown(details=False)))
+    short_count = len(list(to_do.shown(details=False)))
     items = [
-        _fix(number, fix, is_first=not place, is_detail=place >= shown)
-        for place, (number, fix) in enumerate(to_do.shown(details=True))
+        _fix(number, fix, is_first=index == 0, is_detail=index >= short_count)
+        for index, (number, fix) in enumerate(to_do.shown(details=True))
     ]
     if items:
-        body = _headed(to_do.heading, tag("ol", *items, class_="fixes"), level)
-    elif to_do.is_needed:
+        body = _with_heading(to_do.heading, tag("ol", *items, class_="fixes"), level)
+    elif to_do.is_needed:  # no fix is known, and the problem does not end by itself
         body = concatenate((tag("p", to_do.fixes.why_none), render_rows(to_do.fixes.check)))
     else:
         body = Markup()
     left_out = (
-        tag("p", f"Not on the card: {e}", class_=f"quiet {_DETAIL}") for e in to_do.left_out()
+        tag("p", f"Not on the card: {sentence}", class_=f"quiet {_DETAIL_CLASS}")
+        for sentence in to_do.left_out()
     )
     return concatenate((body, *_warnings(to_do.fixes), *left_out))
 
@@ -165,25 +182,33 @@ def _fix(number: int, fix: Fix, *, is_first: bool, is_detail: bool) -> Markup:
 
 
 def _warnings(fixes: Fixes) -> Iterator[Markup]:
-    yield from (tag("p", text, class_=f"avoid {_SHORT}") for text in fixes.warnings[:1])
-    yield from (tag("p", text, class_=f"avoid {_DETAIL}") for text in fixes.all_warnings)
+    """Yield the warnings against harmful fixes: only the first, or all of them with the details.
+
+    The sentences on why an undo or a move of pods does not help follow them.
+    """
+    if warnings := fixes.warnings:
+        yield tag("p", warnings[0], class_=f"avoid {_SHORT_CLASS}")
+    yield from (tag("p", text, class_=f"avoid {_DETAIL_CLASS}") for text in fixes.all_warnings)
     if fixes.why_no_way_back:
         yield tag("p", fixes.why_no_way_back, class_="avoid")
     if fixes.why_no_moves:
-        yield tag("p", fixes.why_no_moves, class_=f"quiet {_DETAIL}")
+        yield tag("p", fixes.why_no_moves, class_=f"quiet {_DETAIL_CLASS}")
 
 
 def _next_question(question: NextQuestion) -> Markup:
-    """Render the target, but no command line: a page is passed on to other people."""
+    """Render the object to ask about next.
+
+    Unlike the text output, this shows no command line, because a page is passed on to other people.
+    """
     return tag("p", f"{question.introduction}: ask about ", tag("code", question.target), ".")
 
 
 def _footer(card: Card, source: str) -> Markup:
-    """Render what was read, and the checkbox. The style sheet hides it if there is no detail."""
+    """Render the input's name, and the checkbox, which page.css hides if there is no detail."""
     return tag(
         "footer",
         tag("span", f"Read from {source}.") if source else "",
         tag("label", tag("input", type="checkbox"), " Show details"),
-        tag("p", " ".join(card.basis), class_=_DETAIL) if card.basis else "",
+        tag("p", " ".join(card.basis), class_=_DETAIL_CLASS) if card.basis else "",
         class_="quiet",
     )

@@ -1,4 +1,8 @@
-"""Renders a CheckReport as HTML."""
+"""Renders the report of `kschedx check` as an HTML page.
+
+The page has the overall verdict, and then a "card" for each problem: its verdict, the place in the
+manifests, the facts behind it and the fixes. One problem may affect several objects.
+"""
 
 from typing import Final
 
@@ -13,39 +17,41 @@ from kschedx.output.reports.cards.check import problem_card
 from kschedx.output.reports.check import CheckReport, Problem
 
 _MAX_ROWS: Final = 500
+"""Maximum number of problems on the page, and of objects in the table of one problem."""
 
 
 def render_check(report: CheckReport, source: str) -> str:
-    """Render the findings, the most severe first, with their fixes."""
-    left = len(report.problems) - _MAX_ROWS
-    notes = [("Note", note) for note in report.notes]
-    cut_short = [as_sentence(report.limit_note)] if report.cut_short else []
+    """Render the problems, the most severe first. `source` names the input for the footer."""
+    basis = [f"Checked with {report.scheduler_name}."]
+    if report.cut_short:  # a search has stopped at its work limit
+        basis.append(as_sentence(report.limit_note))
+    omitted = len(report.problems) - _MAX_ROWS
+    notes = [("Left out", line) for line in report.left_out]
+    notes += [("Note", note) for note in report.notes]
     return page(
-        Card(
-            verdict=report.message,
-            tone=Tone(tones.of_check(report)),
-            basis=(f"Checked with {report.scheduler_name}.", *cut_short),
-        ),
-        *map(_problem, report.problems[:_MAX_ROWS]),
-        tag("p", f"and {left} more, all in -o json", class_="quiet") if left > 0 else "",
-        section("Notes", paragraphs([*(("Left out", line) for line in report.left_out), *notes])),
+        Card(verdict=report.message, tone=Tone(tones.of_check(report)), basis=tuple(basis)),
+        *map(_problem_section, report.problems[:_MAX_ROWS]),
+        tag("p", f"and {omitted} more, all in -o json", class_="quiet") if omitted > 0 else "",
+        section("Notes", paragraphs(notes)),
         source=source,
     )
 
 
-def _problem(problem: Problem) -> Markup:
+def _problem_section(problem: Problem) -> Markup:
     severity = tag("b", problem.severity.value, class_=tones.SEVERITIES[problem.severity])
     place = tag("p", severity, " ", tag("code", problem.rule), f" {problem.position}")
-    excerpt = concatenate((place, _excerpt(problem.field), _objects(problem)))
+    excerpt = concatenate((place, _manifest_line(problem.field), _object_table(problem)))
     return tag("section", render_card(problem_card(problem), level=2, excerpt=excerpt))
 
 
-def _objects(problem: Problem) -> Markup | str:
-    rows = [(str(each.object), each.position, each.effect) for each in problem.objects[:_MAX_ROWS]]
-    return table("Objects", ["object", "place", "effect"], rows) if rows[1:] else ""
+def _object_table(problem: Problem) -> Markup | str:
+    """Render a table of the affected objects; nothing unless there are several."""
+    rows = [(str(item.object), item.position, item.effect) for item in problem.objects[:_MAX_ROWS]]
+    return table("Objects", ["object", "place", "effect"], rows) if len(rows) > 1 else ""
 
 
-def _excerpt(field: ManifestField | None) -> Markup | str:
+def _manifest_line(field: ManifestField | None) -> Markup | str:
+    """Render the manifest's line with the faulty field highlighted; nothing without a field."""
     if field is None:
         return ""
     line = tag("code", field.before.lstrip(), tag("mark", field.text), field.after)

@@ -1,4 +1,8 @@
-"""Renders a DrainReport as HTML."""
+"""Renders the report of a simulated drain or node upgrade as an HTML page.
+
+The page begins with the "card", which is the short answer that a terminal shows. Below it, a
+timeline shows the pods of each node over time, for the least favourable order of events.
+"""
 
 from typing import Final
 
@@ -11,7 +15,7 @@ from kschedx.output.reports.cards.drain import drain_card
 from kschedx.output.reports.drain import DrainReport
 
 _MAX_ROWS: Final = 400
-_STATES: Final = {
+_STATE_AFTER_EVENT: Final = {
     "evicted": "stopping",
     "refused": "stopping",
     "pending": "pending",
@@ -19,46 +23,52 @@ _STATES: Final = {
     "not-ready": "starting",
     "volume-in-use": "starting",
 }
+"""For each type of event, the state in which the timeline draws the pod from then on."""
 
 
 def render_drain(report: DrainReport, source: str) -> str:
-    """Render a drain's card, its timeline, and its effect on budgets."""
+    """Render a drain's card, its timeline, and its effect on disruption budgets.
+
+    `source` names the input for the footer, such as "context prod".
+    """
     run = report.worst
     assumed = [("Assumed", text) for text in report.assumptions]
-    lost = [f"{w.workload}: {w.reason}" for w in run.losing if w.reason][:_MAX_ROWS]
-    lines = filter(None, (run.reason, *run.not_checked, *run.held_by[:_MAX_ROWS], *lost))
+    losses = [f"{loss.workload}: {loss.reason}" for loss in run.losing if loss.reason]
+    lines = filter(
+        None, (run.reason, *run.not_checked, *run.held_by[:_MAX_ROWS], *losses[:_MAX_ROWS])
+    )
     events = event_table(run.timeline, format_duration)
     return page(
         drain_card(report),
-        section("What happens", bullets(lines), _lanes(run), events),
-        section("Disruption budgets", _budgets(run)),
+        section("What happens", bullets(lines), _draw_timeline(run), events),
+        section("Disruption budgets", _budget_table(run)),
         section("How this was found", paragraphs([*assumed, ("Simulated", report.search.message)])),
         source=source,
         title=report.title,
     )
 
 
-def _lanes(run: DrainRun) -> Markup:
-    pods = PeriodCollector(run.timeline[0].at_seconds if run.timeline else 0)
+def _draw_timeline(run: DrainRun) -> Markup:
+    """Draw the timeline. The pods that block the drain are marked as stuck."""
+    collector = PeriodCollector(run.timeline[0].at_seconds if run.timeline else 0)
     for event in run.timeline:
-        state = _STATES.get(event.event)
-        ends = event.until or (None,) * len(event.pods)
-        for pod, node, until in zip(event.pods, event.places, ends, strict=False):
-            if state is not None:
-                period = LanePeriod(node, (pod,), state, event.at_seconds, until, event.message)
-                pods.enter(pod, period)
-    stay = [each.pod for each in run.blocked]
-    return lanes(pods.periods(stay), format_duration)
+        state = _STATE_AFTER_EVENT.get(event.event)
+        if state is None:
+            continue
+        # One event may cover several pods. `places` has their nodes, and `until` has the times at
+        # which they stop, if the event deletes them.
+        stop_times = event.until or (None,) * len(event.pods)
+        for pod, node, stop_time in zip(event.pods, event.places, stop_times, strict=False):
+            period = LanePeriod(node, (pod,), state, event.at_seconds, stop_time, event.message)
+            collector.enter(pod, period)
+    blocked_pods = [blocked.pod for blocked in run.blocked]
+    return lanes(collector.periods(blocked_pods), format_duration)
 
 
-def _budgets(run: DrainRun) -> Markup:
+def _budget_table(run: DrainRun) -> Markup:
     columns = ["budget", "rule", "pods", "Ready", "needs", "allowed", "refused"]
-    rows = [
-        (
-            each.budget,
-            each.rule,
-            *map(str, (each.pods, each.healthy, each.needed, each.allowed, each.refused)),
-        )
-        for each in run.budgets[:_MAX_ROWS]
-    ]
+    rows = []
+    for budget in run.budgets[:_MAX_ROWS]:
+        counts = (budget.pods, budget.healthy, budget.needed, budget.allowed, budget.refused)
+        rows.append((budget.budget, budget.rule, *map(str, counts)))
     return table("Disruption budgets", columns, rows, numbers=columns[2:])

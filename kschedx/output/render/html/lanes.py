@@ -1,4 +1,9 @@
-"""Draws the timeline of a simulation: each node is a strip, or lane, with its pods as bars."""
+"""Draws the timeline of a simulated rollout or drain as a Gantt chart in SVG.
+
+Each node is a horizontal strip, called a lane. Each bar in a lane is a period that a pod spends in
+one state, such as "starting" from 30s to 40s. A caller feeds the simulation's events into a
+`PeriodCollector`, and passes the resulting periods to `lanes`.
+"""
 
 from collections.abc import Callable, Collection, Iterable, Sequence
 from itertools import pairwise
@@ -15,11 +20,13 @@ from kschedx.output.render.html.page import render_remainder, table
 
 _MAX_EVENTS: Final = 400
 _MAX_LANES: Final = 24
-_MAX_BARS: Final = 12
+_MAX_ROWS_PER_LANE: Final = 12
 """Maximum number of rows that the timeline uses for the pods of one node."""
-_BAR: Final = 20
-_GAP: Final = 3
-_LABEL: Final = 7.0
+_BAR_HEIGHT: Final = 20
+"""Height of a bar, in pixels."""
+_BAR_GAP: Final = 3
+"""Vertical space between two bars, in pixels."""
+_AXIS_LABEL_WIDTH: Final = 7.0
 """Width of an axis label, in percent of the timeline's width."""
 
 
@@ -35,67 +42,73 @@ class LanePeriod(Record):
     end: Seconds | None = None
     """None if the period lasts until the pod changes state, or forever if it never does."""
     text: str = ""
-    """The report's description of what happened."""
+    """The report's description of what happened, which becomes the bar's tooltip."""
     is_stuck: bool = False
     """Whether the pods never leave this state, although they should."""
 
 
 class PeriodCollector:
-    """A collector that turns pod events into periods of time for the timeline."""
+    """Turns pod events, given in the order of time, into periods for the timeline."""
 
     def __init__(self, begin: Seconds) -> None:
         self.begin = begin
+        """The time at which the timeline starts."""
         self._ended: list[LanePeriod] = []
-        self._now: dict[str, LanePeriod] = {}
+        self._open_by_pod: dict[str, LanePeriod] = {}
+        """The current period of each pod, if its end is not known yet."""
 
-    def enter(self, pod: str, spell: LanePeriod) -> None:
-        """Record that a pod begins the period `spell`, which ends its previous state."""
-        last = self._now.pop(pod, None)
-        if last is not None and last.state == spell.state:
-            text = "; ".join(filter(None, (last.text, spell.text)))
-            spell = replace(spell, start=last.start, text=text)
-        elif last is not None and last.start < spell.start:
-            self._ended.append(replace(last, end=spell.start))
-        if spell.end is None:
-            self._now[pod] = spell
+    def enter(self, pod: str, period: LanePeriod) -> None:
+        """Record that a pod begins a period, which ends or extends its previous one."""
+        previous = self._open_by_pod.pop(pod, None)
+        if previous is not None and previous.state == period.state:
+            text = "; ".join(filter(None, (previous.text, period.text)))
+            period = replace(period, start=previous.start, text=text)
+        elif previous is not None and previous.start < period.start:  # else it took no time
+            self._ended.append(replace(previous, end=period.start))
+        if period.end is None:
+            self._open_by_pod[pod] = period
         else:
-            self._ended.append(spell)
+            self._ended.append(period)
 
     def was_running(self, pod: str, node: str, until: Seconds) -> None:
-        """Record that a pod without a state has run on `node` since the timeline began."""
-        if pod not in self._now and until > self.begin:
+        """Record that a pod has run on `node` from the start of the timeline up to `until`.
+
+        Nothing is recorded if the pod already has a current period.
+        """
+        if pod not in self._open_by_pod and until > self.begin:
             self.enter(pod, LanePeriod(node, (pod,), "running", self.begin))
 
     def periods(self, stuck: Collection[str]) -> list[LanePeriod]:
         """Return all periods. The last period of each pod in `stuck` is marked as stuck."""
-        last = (replace(spell, is_stuck=pod in stuck) for pod, spell in self._now.items())
+        last = (replace(period, is_stuck=pod in stuck) for pod, period in self._open_by_pod.items())
         return [*self._ended, *last]
 
 
 def lanes(
-    spells: Sequence[LanePeriod], clock: Callable[[Seconds], str], *, legend: bool = True
+    periods: Sequence[LanePeriod], format_time: Callable[[Seconds], str], *, legend: bool = True
 ) -> Markup:
-    """Draw a timeline of the pods on each node.
+    """Draw a timeline of the pods on each node; nothing if there are no periods.
 
-    `spells` are the periods that the pods spend in each state. `clock` formats a time for the axis.
     The axis is stretched where events are close together.
     """
-    if not spells:
+    if not periods:
         return Markup()
-    moments = sorted({m for spell in spells for m in (spell.start, spell.end) if m is not None})
-    scale = _Scale(moments, is_stuck=any(spell.is_stuck for spell in spells))
+    starts = {period.start for period in periods}
+    ends = {period.end for period in periods if period.end is not None}
+    moments = sorted(starts | ends)
+    scale = _Scale(moments, is_stuck=any(period.is_stuck for period in periods))
     by_lane: dict[str, list[LanePeriod]] = {}
-    for spell in _merge_periods(spells):
-        by_lane.setdefault(spell.lane, []).append(spell)
-    shown = sorted(by_lane, key=lambda lane: (not lane, _natural_sort_key(lane)))
-    drawn = [_lane(lane, by_lane[lane], scale) for lane in shown[:_MAX_LANES]]
-    left = len(shown) - len(drawn)
+    for period in _merge_periods(periods):
+        by_lane.setdefault(period.lane, []).append(period)
+    # The lane of the pods without a node, whose name is empty, comes last.
+    lane_names = sorted(by_lane, key=lambda lane: (not lane, _natural_sort_key(lane)))
+    drawn = [_draw_lane(lane, by_lane[lane], scale) for lane in lane_names[:_MAX_LANES]]
     return tag(
         "figure",
         tag("figcaption", "Pods on their nodes. Time is not to scale.", class_="quiet"),
-        _legend() if legend else "",
-        tag("div", _axis(moments, scale, clock), *drawn, class_="lanes"),
-        render_remainder(left, "node"),
+        _draw_legend() if legend else "",
+        tag("div", _draw_axis(moments, scale, format_time), *drawn, class_="lanes"),
+        render_remainder(len(lane_names) - len(drawn), "node"),
     )
 
 
@@ -107,122 +120,147 @@ _STATES: Final = {
     "other": "another workload",
     "stuck": "stuck",
 }
-_STUCK_IN: Final = {
+"""The states of a pod, which are also CSS classes, each with its name in the legend."""
+_STUCK_LABELS: Final = {
     "pending": "stays Pending",
     "starting": "never becomes Ready",
     "stopping": "stays on the node",
 }
-"""What it means to be stuck in a state."""
+"""The words after a pod's name if the pod is stuck in one of these states."""
 
 
 class _Scale:
-    """A mapping from a time to its position, in percent of the timeline's width."""
+    """A mapping from a time to its position, in percent of the timeline's width.
+
+    The distance between two consecutive moments grows only with the logarithm of the time between
+    them, so that a step of 1 second stays visible beside a wait of 10 minutes.
+    """
 
     def __init__(self, moments: Sequence[Seconds], *, is_stuck: bool) -> None:
-        at = 0.0
-        self._places = dict[Seconds, float]()
-        for before, moment in zip([moments[0], *moments], moments, strict=False):
-            at += 1 + log2(1 + float(moment - before)) if moment > before else 0
-            self._places[moment] = at
-        # The last bar of a stuck pod needs room for its name and its fate.
-        self._whole = at + max(3.0, at / (2 if is_stuck else 6))
+        """Lay out the sorted `moments`. `is_stuck` says whether any pod is stuck at the end."""
+        position = 0.0
+        self._positions = {moments[0]: position}
+        for previous, moment in pairwise(moments):
+            position += 1 + log2(1 + float(moment - previous))
+            self._positions[moment] = position
+        # Leave room after the last moment for the bars that never end. That of a stuck pod needs
+        # more, because its label also says what happens to the pod.
+        self._width = position + max(3.0, position / (2 if is_stuck else 6))
 
     def __call__(self, moment: Seconds | None) -> float:
-        return 100.0 if moment is None else 100 * self._places[moment] / self._whole
+        """Return the position of one of the `moments`. None means the right edge."""
+        return 100.0 if moment is None else 100 * self._positions[moment] / self._width
 
 
-def _merge_periods(spells: Iterable[LanePeriod]) -> list[LanePeriod]:
+def _merge_periods(periods: Iterable[LanePeriod]) -> list[LanePeriod]:
     """Merge periods with the same node, state, start and end, so that their pods share a bar."""
-    alike: dict[tuple[object, ...], list[LanePeriod]] = {}
-    for spell in spells:
-        key = spell.lane, spell.state, spell.is_stuck, spell.start, spell.end
-        alike.setdefault(key, []).append(spell)
-    return [
-        replace(
-            same[0],
-            pods=tuple(dict.fromkeys(pod for spell in same for pod in spell.pods)),
-            text="; ".join(dict.fromkeys(spell.text for spell in same[:_MAX_BARS] if spell.text)),
-        )
-        for same in alike.values()
-    ]
+    groups: dict[tuple[object, ...], list[LanePeriod]] = {}
+    for period in periods:
+        key = period.lane, period.state, period.is_stuck, period.start, period.end
+        groups.setdefault(key, []).append(period)
+    merged = []
+    for group in groups.values():
+        pods = dict.fromkeys(pod for period in group for pod in period.pods)
+        texts = dict.fromkeys(period.text for period in group[:_MAX_ROWS_PER_LANE] if period.text)
+        merged.append(replace(group[0], pods=tuple(pods), text="; ".join(texts)))
+    return merged
 
 
-def _lane(name: str, spells: Sequence[LanePeriod], scale: _Scale) -> Markup:
-    """Draw the part of the timeline that shows one node's pods as bars.
-
-    Bars that overlap in time get separate rows. Successive bars of one pod stay in the same row.
-    """
-    rows: list[list[LanePeriod]] = []
-    for spell in sorted(spells, key=lambda spell: (spell.start, spell.pods)):
-        free = [row for row in rows if row[-1].end is not None and row[-1].end <= spell.start]
-        if free:
-            next((row for row in free if row[-1].pods == spell.pods), free[0]).append(spell)
-        else:
-            rows.append([spell])
+def _draw_lane(name: str, periods: Sequence[LanePeriod], scale: _Scale) -> Markup:
+    """Draw the part of the timeline that shows one node's pods as bars."""
+    rows = _pack_into_rows(periods)
+    row_height = _BAR_HEIGHT + _BAR_GAP
     drawn = [
-        _row(row, number * (_BAR + _GAP), scale) for number, row in enumerate(rows[:_MAX_BARS])
+        _draw_row(row, index * row_height, scale)
+        for index, row in enumerate(rows[:_MAX_ROWS_PER_LANE])
     ]
-    height = min(len(rows), _MAX_BARS) * (_BAR + _GAP)
-    more = sum(len(row) for row in rows[_MAX_BARS:])
+    omitted = sum(len(row) for row in rows[_MAX_ROWS_PER_LANE:])
     return concatenate(
         (
-            tag("p", name or "no node", tag("small", f" and {more} more") if more else ""),
-            tag("svg", *drawn, width="100%", height=height, aria_hidden="true"),
+            tag("p", name or "no node", tag("small", f" and {omitted} more") if omitted else ""),
+            tag("svg", *drawn, width="100%", height=len(drawn) * row_height, aria_hidden="true"),
         )
     )
 
 
-def _row(spells: Sequence[LanePeriod], y: int, scale: _Scale) -> Markup:
+def _pack_into_rows(periods: Sequence[LanePeriod]) -> list[list[LanePeriod]]:
+    """Distribute the periods over rows, so that no two bars of a row overlap in time.
+
+    Successive bars of the same pods stay in one row if that row is free.
+    """
+    rows: list[list[LanePeriod]] = []
+    for period in sorted(periods, key=lambda period: (period.start, period.pods)):
+        free_rows = [row for row in rows if row[-1].end is not None and row[-1].end <= period.start]
+        if free_rows:
+            rows_of_same_pods = (row for row in free_rows if row[-1].pods == period.pods)
+            chosen_row = next(rows_of_same_pods, free_rows[0])
+            chosen_row.append(period)
+        else:
+            rows.append([period])
+    return rows
+
+
+def _draw_row(periods: Sequence[LanePeriod], y: int, scale: _Scale) -> Markup:
     """Draw a row of bars. Adjacent bars of the same pods share a label, which gives it room."""
-    labelled = [spells[0]]
-    for before, spell in pairwise(spells):
-        if spell.is_stuck or (before.pods, before.end) != (spell.pods, spell.start):
-            labelled.append(spell)
-    ends = [*(spell.start for spell in labelled[1:]), None]
-    bars = (_bar(spell, y, scale) for spell in spells)
-    labels = (_label(spell, end, y, scale) for spell, end in zip(labelled, ends, strict=True))
+    labelled = [periods[0]]
+    for previous, period in pairwise(periods):
+        continues_previous = previous.pods == period.pods and previous.end == period.start
+        if period.is_stuck or not continues_previous:
+            labelled.append(period)
+    # A label may extend to the start of the next one, and the last label to the right edge.
+    ends = [*(period.start for period in labelled[1:]), None]
+    bars = (_draw_bar(period, y, scale) for period in periods)
+    labels = (
+        _draw_label(period, end, y, scale) for period, end in zip(labelled, ends, strict=True)
+    )
     return concatenate((*bars, *labels))
 
 
-def _bar(spell: LanePeriod, y: int, scale: _Scale) -> Markup:
-    colour = "stuck" if spell.is_stuck else spell.state
+def _draw_bar(period: LanePeriod, y: int, scale: _Scale) -> Markup:
+    colour = "stuck" if period.is_stuck else period.state
     return tag(
         "svg",
-        tag("title", spell.text or _names(spell)),
-        tag("rect", width="100%", height=_BAR, class_=colour),
-        **_box(spell.start, spell.end, y, scale),
+        tag("title", period.text or _pod_names(period)),
+        tag("rect", width="100%", height=_BAR_HEIGHT, class_=colour),
+        **_box_attributes(period.start, period.end, y, scale),
     )
 
 
-def _label(spell: LanePeriod, end: Seconds | None, y: int, scale: _Scale) -> Markup:
+def _draw_label(period: LanePeriod, end: Seconds | None, y: int, scale: _Scale) -> Markup:
     """Draw the label of a bar as HTML, so that page.css can fit it into the room up to `end`."""
-    ending = f": {_STUCK_IN.get(spell.state, 'stuck')}" if spell.is_stuck else ""
-    text = tag("div", tag("span", _names(spell)), ending, class_="label")
-    return tag("foreignObject", text, **_box(spell.start, end, y, scale))
+    ending = f": {_STUCK_LABELS.get(period.state, 'stuck')}" if period.is_stuck else ""
+    text = tag("div", tag("span", _pod_names(period)), ending, class_="label")
+    return tag("foreignObject", text, **_box_attributes(period.start, end, y, scale))
 
 
-def _box(start: Seconds, end: Seconds | None, y: int, scale: _Scale) -> dict[str, str | int]:
+def _box_attributes(
+    start: Seconds, end: Seconds | None, y: int, scale: _Scale
+) -> dict[str, str | int]:
     """Return the attributes that place an element in a row, between two times."""
-    width = max(scale(end) - scale(start), 0.3)
-    return {"x": f"{scale(start):.4g}%", "y": y, "width": f"{width:.4g}%", "height": _BAR}
+    width = max(scale(end) - scale(start), 0.3)  # a period of no length must still be visible
+    return {"x": f"{scale(start):.4g}%", "y": y, "width": f"{width:.4g}%", "height": _BAR_HEIGHT}
 
 
-def _names(spell: LanePeriod) -> str:
-    return join_names([pod.rpartition("/")[2] for pod in spell.pods])
+def _pod_names(period: LanePeriod) -> str:
+    """Return the names of the period's pods, without their namespace."""
+    return join_names([pod.rpartition("/")[2] for pod in period.pods])
 
 
-def _axis(moments: Sequence[Seconds], scale: _Scale, clock: Callable[[Seconds], str]) -> Markup:
-    ticks = []
-    last = -_LABEL
+def _draw_axis(
+    moments: Sequence[Seconds], scale: _Scale, format_time: Callable[[Seconds], str]
+) -> Markup:
+    """Draw the time axis. A moment gets no label if that would overlap the previous label."""
+    labels = []
+    last_label_position = -_AXIS_LABEL_WIDTH
     for moment in moments:
-        at = scale(moment)
-        if at - last >= _LABEL:
-            ticks.append(tag("text", clock(moment), x=f"{at:.4g}%", y=11))
-            last = at
-    return tag("svg", *ticks, width="100%", height=16, class_="axis", aria_hidden="true")
+        position = scale(moment)
+        if position - last_label_position >= _AXIS_LABEL_WIDTH:
+            labels.append(tag("text", format_time(moment), x=f"{position:.4g}%", y=11))
+            last_label_position = position
+    return tag("svg", *labels, width="100%", height=16, class_="axis", aria_hidden="true")
 
 
-def _legend() -> Markup:
+def _draw_legend() -> Markup:
     items = (tag("li", swatch(state), name) for state, name in _STATES.items())
     return tag("ul", *items, class_="legend")
 
@@ -237,10 +275,13 @@ def event_table(
     events: Sequence[DrainEvent | TimelineEntry], format_time: Callable[[Seconds], str]
 ) -> Markup:
     """Render the events as a collapsed table."""
-    rows = [(f"t+{format_time(e.at_seconds)}", e.message, e.detail) for e in events[:_MAX_EVENTS]]
+    rows = [
+        (f"t+{format_time(event.at_seconds)}", event.message, event.detail)
+        for event in events[:_MAX_EVENTS]
+    ]
     if not rows:
         return Markup()
-    left = len(events) - len(rows)
-    more = tag("p", f"... {left} more events, all in -o json", class_="quiet") if left else ""
-    shown = table("Events", ["time", "event", "detail"], rows)
-    return tag("details", tag("summary", format_count(len(events), "event")), shown, more)
+    omitted = len(events) - len(rows)
+    more = tag("p", f"... {omitted} more events, all in -o json", class_="quiet") if omitted else ""
+    events_table = table("Events", ["time", "event", "detail"], rows)
+    return tag("details", tag("summary", format_count(len(events), "event")), events_table, more)

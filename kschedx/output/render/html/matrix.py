@@ -1,4 +1,10 @@
-"""An HTML table with a row for each node and a column for each cause that blocks the pod."""
+"""An HTML table with a row for each node and a column for each cause that blocks a Pending pod.
+
+The page of `kschedx why` shows it under "Node by node". A cell says how its cause, such as a lack
+of cpu, keeps the pod off that node. A `Blocker` is one cause with the nodes that it blocks. The
+input is the `Explanation` of the pod as it is, or an `AlsoBlocked`, which is the expected result
+once an earlier problem, such as an unbound claim, is fixed.
+"""
 
 from __future__ import annotations
 
@@ -16,135 +22,173 @@ from kschedx.output.reports.explanation import Explanation
 _MAX_CAUSES: Final = 8
 """Maximum number of causes in the HTML table of nodes. The text and JSON output list more."""
 _MAX_GROUPS: Final = 40
-"""The number of groups of nodes with the same causes, if the table's rows are merged."""
+"""Maximum number of groups of nodes with the same causes, if the table's rows are merged."""
 _MAX_ROWS: Final = 200
-"""With more rows, nodes with the same causes share one, even if their details differ."""
+"""Maximum number of rows. Beyond it, nodes with the same causes but other details are merged."""
 _MAX_UNMERGED_ROWS: Final = 5
 """In each merged group, this many nodes that come closest to fitting keep their rows."""
+_MAX_ROWS_WITHOUT_SEARCH: Final = 5
+"""A table with more rows gets a search field."""
 
 
 class _Row(Record):
+    """The nodes that share one row of the table."""
+
     nodes: tuple[str, ...]
     cells: tuple[str | None, ...]
-    """The detail for each cause, or None if that cause does not block these nodes."""
+    """One item for each cause: its detail, "" without one, or None if it does not block the row."""
 
 
 def matrix(result: Explanation | AlsoBlocked, *, max_names: int) -> Markup:
-    """Render the table, with at most `max_names` in a row; nothing if no node rejects the pod."""
+    """Render the table; nothing if no node rejects the pod.
+
+    A row lists at most `max_names` node names.
+    """
     causes = result.blockers[:_MAX_CAUSES]
     if not causes:
         return Markup()
     rows = list(_rows(result, causes))
-    groups = {row.cells for row in rows}
-    left = len(result.blockers) - len(causes)
-    count = f"{format_count(result.node_count, 'node')}, {len(result.feasible)} of them fit"
-    head = tag("tr", tag("th", "node", scope="col"), *map(_column, causes))
-    body = tag("tbody", *(_line(row, result, causes, max_names) for row in rows[:_MAX_ROWS]))
-    more = sum(len(row.nodes) for row in rows[_MAX_ROWS:])
+    distinct_cells = {row.cells for row in rows}
+    needs_search = len(distinct_cells) > 1 and len(rows) > _MAX_ROWS_WITHOUT_SEARCH
+    caption = f"{format_count(result.node_count, 'node')}, {len(result.feasible)} of them fit"
+    head = tag("tr", tag("th", "node", scope="col"), *map(_column_header, causes))
+    body = tag("tbody", *(_render_row(row, result, causes, max_names) for row in rows[:_MAX_ROWS]))
+    omitted_nodes = sum(len(row.nodes) for row in rows[_MAX_ROWS:])
+    omitted_causes = len(result.blockers) - len(causes)
     return concatenate(
         (
-            _filter() if len(groups) > 1 and len(rows) > _FEW else "",
-            scrollable(count, tag("table", tag("thead", head), body, class_="matrix sorts")),
-            render_remainder(more, "node"),
-            render_remainder(left, "cause"),
+            _search_field() if needs_search else "",
+            scrollable(caption, tag("table", tag("thead", head), body, class_="matrix sorts")),
+            render_remainder(omitted_nodes, "node"),
+            render_remainder(omitted_causes, "cause"),
         )
     )
 
 
-_FEW: Final = 5
-
-
-def _filter() -> Markup:
+def _search_field() -> Markup:
     """Render the search field for the table. It stays hidden without JavaScript."""
     field = tag("input", type="search", placeholder="Name or cause", autocomplete="off")
     return tag("p", tag("label", "Show only ", field), class_="filter", hidden=True)
 
 
-def _column(blocker: Blocker) -> Markup:
+def _column_header(blocker: Blocker) -> Markup:
     nodes = tag("small", format_count(len(blocker.nodes), "node"))
     return tag("th", blocker.subject, nodes, scope="col")
 
 
-def _line(
+def _render_row(
     row: _Row, result: Explanation | AlsoBlocked, causes: Sequence[Blocker], max_names: int
 ) -> Markup:
-    free = all(cell is None for cell in row.cells) and set(row.nodes) <= set(result.feasible)
+    # A row without a blocked cell may still be blocked by a cause that has no column.
+    fits = all(cell is None for cell in row.cells) and set(row.nodes) <= set(result.feasible)
     verdict = ""
-    if free:
-        chosen = isinstance(result, Explanation) and set(row.nodes) <= set(result.winners)
-        verdict = tag("small", "fits, would be chosen" if chosen else "fits", class_="right")
-    name = names(row.nodes, f"{row.nodes[0]} and {len(row.nodes) - 1} more", max_names)
+    if fits:
+        # `winners` are the nodes that the scheduler may choose. There are several if they tie.
+        is_chosen = isinstance(result, Explanation) and set(row.nodes) <= set(result.winners)
+        verdict = tag("small", "fits, would be chosen" if is_chosen else "fits", class_="right")
+    node_names = names(row.nodes, f"{row.nodes[0]} and {len(row.nodes) - 1} more", max_names)
     cells = (
         tag("td") if cell is None else _blocked_cell(blocker, cell)
         for blocker, cell in zip(causes, row.cells, strict=True)
     )
-    return tag("tr", tag("th", name, verdict, scope="row"), *cells)
+    return tag("tr", tag("th", node_names, verdict, scope="row"), *cells)
 
 
-def _blocked_cell(blocker: Blocker, missing: str) -> Markup:
+def _blocked_cell(blocker: Blocker, detail: str) -> Markup:
+    """Render a cross and the detail. Without a detail, only screen readers get the cause's name."""
     mark = tag("b", "✕", aria_hidden="true")
-    words = tag("span", missing or blocker.subject, class_="" if missing else "unseen")
-    return tag("td", mark, " ", words, class_="blocked")
+    text = tag("span", detail or blocker.subject, class_="" if detail else "unseen")
+    return tag("td", mark, " ", text, class_="blocked")
 
 
 def _rows(result: Explanation | AlsoBlocked, causes: Sequence[Blocker]) -> Iterator[_Row]:
-    """Yield the rows in the order of the report. Nodes with identical cells share one."""
-    details = [
+    """Yield the table's rows, in the order of the report."""
+    # This is empty unless the report was asked to include the result for each node.
+    node_results = {node.node: node for node in result.nodes}
+    rows = _group_identical_nodes(result, causes, node_results)
+    if not node_results:
+        yield from (_add_closest_node_details(row, causes) for row in rows)
+    elif len(rows) <= _MAX_ROWS:
+        yield from rows
+    else:
+        yield from _merge_rows_with_same_causes(rows, node_results)
+
+
+def _group_identical_nodes(
+    result: Explanation | AlsoBlocked,
+    causes: Sequence[Blocker],
+    node_results: dict[str, NodeResult],
+) -> list[_Row]:
+    """Compute the cells of each node, and return one row for all nodes with the same cells."""
+    details_by_cause = [
         {node: detail.text for detail in blocker.details for node in detail.nodes}
         for blocker in causes
     ]
-    blocked = [frozenset(blocker.nodes) for blocker in causes]
-    each = {node.node: node for node in result.nodes}
-    rejecting = dict.fromkeys(node for blocker in result.blockers for node in blocker.nodes)
-    all_names = list(each) or [*result.feasible, *rejecting]
+    nodes_by_cause = [frozenset(blocker.nodes) for blocker in causes]
+    blocked_names = dict.fromkeys(node for blocker in result.blockers for node in blocker.nodes)
+    all_names = list(node_results) or [*result.feasible, *blocked_names]
 
-    def cells(name: str) -> tuple[str | None, ...]:
-        return tuple(
-            _missing(blocker, name, each.get(name), texts) if name in there else None
-            for blocker, texts, there in zip(causes, details, blocked, strict=True)
-        )
-
-    rows: dict[tuple[str | None, ...], list[str]] = {}
+    names_by_cells: dict[tuple[str | None, ...], list[str]] = {}
     for name in all_names:
-        rows.setdefault(cells(name), []).append(name)
-    if not each:
-        yield from (_with_closest(_Row(tuple(n), key), causes) for key, n in rows.items())
-        return
-    if len(rows) <= _MAX_ROWS:
-        yield from (_Row(tuple(nodes), key) for key, nodes in rows.items())
-        return
+        cells = tuple(
+            _cell_text(blocker, name, node_results.get(name), details) if name in blocked else None
+            for blocker, details, blocked in zip(
+                causes, details_by_cause, nodes_by_cause, strict=True
+            )
+        )
+        names_by_cells.setdefault(cells, []).append(name)
+    return [_Row(tuple(nodes), cells) for cells, nodes in names_by_cells.items()]
+
+
+def _merge_rows_with_same_causes(
+    rows: Sequence[_Row], node_results: dict[str, NodeResult]
+) -> Iterator[_Row]:
+    """Shorten a long table by merging the rows that differ only in their details.
+
+    In each group, the rows that come closest to fitting are kept. The others become one row.
+    """
     groups: dict[tuple[bool, ...], list[_Row]] = {}
-    for key, nodes in rows.items():
-        kind = tuple(cell is not None for cell in key)
-        groups.setdefault(kind, []).append(_Row(tuple(nodes), key))
-    for kind, alike in list(groups.items())[:_MAX_GROUPS]:
-        alike.sort(key=lambda row: _distance(each.get(row.nodes[0])))
-        yield from alike[:_MAX_UNMERGED_ROWS]
-        rest = tuple(node for row in alike[_MAX_UNMERGED_ROWS:] for node in row.nodes)
-        if rest:
-            yield _Row(rest, tuple("" if is_blocked else None for is_blocked in kind))
+    for row in rows:
+        blocked_columns = tuple(cell is not None for cell in row.cells)
+        groups.setdefault(blocked_columns, []).append(row)
+    for blocked_columns, group in list(groups.items())[:_MAX_GROUPS]:
+        group.sort(key=lambda row: _shortage(node_results.get(row.nodes[0])))
+        yield from group[:_MAX_UNMERGED_ROWS]
+        other_nodes = tuple(node for row in group[_MAX_UNMERGED_ROWS:] for node in row.nodes)
+        if other_nodes:
+            cells = tuple("" if is_blocked else None for is_blocked in blocked_columns)
+            yield _Row(other_nodes, cells)
 
 
-def _with_closest(row: _Row, causes: Sequence[Blocker]) -> _Row:
-    """Fill in the cells of causes that have details only for their closest node, in its row."""
-    cells = (
-        blocker.lines()[0]
-        if cell == "" and not blocker.details and blocker.nearest in row.nodes
-        else cell
-        for blocker, cell in zip(causes, row.cells, strict=True)
-    )
+def _add_closest_node_details(row: _Row, causes: Sequence[Blocker]) -> _Row:
+    """Fill the empty cells of a row that has the node that comes closest to fitting.
+
+    For a cause with an amount, such as a lack of cpu, a report without the result for each node
+    describes only that one node, `blocker.nearest`.
+    """
+    cells: list[str | None] = []
+    for blocker, cell in zip(causes, row.cells, strict=True):
+        if cell == "" and not blocker.details and blocker.nearest in row.nodes:
+            cells.append(blocker.lines()[0])
+        else:
+            cells.append(cell)
     return _Row(row.nodes, tuple(cells))
 
 
-def _missing(blocker: Blocker, name: str, node: NodeResult | None, details: dict[str, str]) -> str:
-    """Return how one cause keeps the pod off one node; empty if the report has no details."""
+def _cell_text(
+    blocker: Blocker, name: str, node: NodeResult | None, details: dict[str, str]
+) -> str:
+    """Return how a cause keeps the pod off the node `name`; empty if the report does not say.
+
+    `details` has the blocker's own text for each node. `node` is the node's result, if known.
+    """
     if name in details or node is None:
         return details.get(name, "")
-    same = (cause.message for cause in node.causes if cause.subject == blocker.subject)
-    return next(same, "")
+    messages = (cause.message for cause in node.causes if cause.subject == blocker.subject)
+    return next(messages, "")
 
 
-def _distance(node: NodeResult | None) -> float:
+def _shortage(node: NodeResult | None) -> float:
     """Return the sum of the missing fractions of the pod's requests: 1 of 4 cpu adds 0.25."""
     rooms = node.room if node is not None else ()
     return sum(room.short_by / room.need for room in rooms if room.need)

@@ -1,4 +1,9 @@
-"""The HTML document around every report, and the elements that several reports use."""
+"""The HTML document around every report, and the elements that several reports use.
+
+A page is a single file that needs no network: page.css and page.js are embedded in it. It begins
+with the report's "card", which is the short answer that a terminal shows. The helpers for sections,
+lists and tables return nothing for empty content, so that callers need not check for it.
+"""
 
 import base64
 import hashlib
@@ -15,12 +20,15 @@ from kschedx.output.reports.cards.card import Card
 def page(card: Card, *content: str, source: str, title: str = "") -> str:
     """Render a complete HTML document: the card, and below it the `content`.
 
-    `source` says what was read, and `title` what the question was.
+    `source` names the input for the footer, such as "context prod". `title` is a line above the
+    card that says what the question was.
     """
-    style = _file("page.css")
-    script = _file("page.js")
+    style = _read_asset("page.css")
+    script = _read_asset("page.js")
+    # The page shows untrusted text from the cluster. In case any of it is not escaped, the browser
+    # may use only this style sheet and this script, and may load nothing.
     policy = (
-        f"default-src 'none'; style-src '{_hash(style)}'; script-src '{_hash(script)}'; "
+        f"default-src 'none'; style-src '{_csp_hash(style)}'; script-src '{_csp_hash(script)}'; "
         "base-uri 'none'; form-action 'none'"
     )
     head = tag(
@@ -33,16 +41,16 @@ def page(card: Card, *content: str, source: str, title: str = "") -> str:
         tag("title", f"{card.verdict} · kschedx"),
         tag("style", Markup(style)),
     )
-    about = tag("p", title or "kschedx", class_="about")
-    main = tag("main", about, render_card(card, source=source), *content)
+    title_line = tag("p", title or "kschedx", class_="about")
+    main = tag("main", title_line, render_card(card, source=source), *content)
     body = tag("body", main, tag("script", Markup(script)))
     return f"<!doctype html>\n{tag('html', head, body, lang='en')}\n"
 
 
 def section(heading: str, *content: str, level: int = 2) -> Markup:
     """Render a section with a heading, or nothing if the content is empty."""
-    inside = concatenate(content)
-    return tag("section", tag(f"h{level}", heading), inside) if inside else Markup()
+    body = concatenate(content)
+    return tag("section", tag(f"h{level}", heading), body) if body else Markup()
 
 
 def render_remainder(count: int, noun: str) -> str:
@@ -57,18 +65,23 @@ def bullets(lines: Iterable[str]) -> str:
 
 
 def paragraphs(items: Iterable[Paragraph]) -> Markup:
-    """Render paragraphs, each with its heading beside it."""
-    rows: list[list[str]] = []
+    """Render (heading, text) pairs, each with its heading beside it; nothing if there are none.
+
+    A text whose heading is empty, or is the same as the previous one, goes under that heading.
+    """
+    groups: list[tuple[str, list[str]]] = []
     for heading, text in items:
-        if rows and heading in ("", rows[-1][0]):
-            rows[-1].append(text)
-        else:
-            rows.append([heading, text])
-    written = [
+        if groups:
+            previous_heading, previous_texts = groups[-1]
+            if heading in ("", previous_heading):
+                previous_texts.append(text)
+                continue
+        groups.append((heading, [text]))
+    elements = [
         tag("div", tag("dt", heading), *(tag("dd", text) for text in texts))
-        for heading, *texts in rows
+        for heading, texts in groups
     ]
-    return tag("dl", *written) if written else Markup()
+    return tag("dl", *elements) if elements else Markup()
 
 
 def table(
@@ -78,60 +91,65 @@ def table(
     *,
     numbers: Sequence[str] = (),
 ) -> Markup:
-    """Render a table without its empty columns.
+    """Render a table without its empty columns; nothing if there are no rows.
 
-    The first column holds row headers, and the columns in `numbers` are right-aligned.
+    The first column holds row headers, and the columns named in `numbers` are right-aligned.
+    `caption` is the table's name for screen readers.
     """
-    rows = list(rows)
-    kept = [i for i, _ in enumerate(columns) if i == 0 or any(row[i] for row in rows)]
-    columns = [columns[i] for i in kept]
-    rows = [[row[i] for i in kept] for row in rows]
-    body = [
-        tag(
-            "tr",
-            tag("th", first, scope="row"),
-            *(
-                tag("td", cell, class_="number" if name in numbers else "")
-                for name, cell in zip(columns[1:], cells, strict=True)
-            ),
-        )
-        for first, *cells in rows
-    ]
-    if not body:
+    all_rows = list(rows)
+    if not all_rows:
         return Markup()
-    head = (
-        tag("th", name, scope="col", class_="number" if name in numbers else "")
-        if name
-        else tag("td")
-        for name in columns
-    )
-    return scrollable(
-        caption, tag("table", tag("thead", tag("tr", *head)), tag("tbody", *body), class_="sorts")
-    )
+    kept_indexes = [0]
+    for index in range(1, len(columns)):
+        if any(row[index] for row in all_rows):
+            kept_indexes.append(index)
+
+    def css_class(index: int) -> str:
+        return "number" if columns[index] in numbers else ""
+
+    header_cells = []
+    for index in kept_indexes:
+        if columns[index]:
+            header_cells.append(tag("th", columns[index], scope="col", class_=css_class(index)))
+        else:
+            header_cells.append(tag("td"))
+    body_rows = []
+    for row in all_rows:
+        cells = [tag("td", row[index], class_=css_class(index)) for index in kept_indexes[1:]]
+        body_rows.append(tag("tr", tag("th", row[0], scope="row"), *cells))
+    head = tag("thead", tag("tr", *header_cells))
+    # page.js lets the reader sort each table that has the class "sorts".
+    return scrollable(caption, tag("table", head, tag("tbody", *body_rows), class_="sorts"))
 
 
 def scrollable(name: str, content: str) -> Markup:
-    """Wrap wide content in a box that scrolls sideways, also by keyboard."""
+    """Wrap wide content in a box that scrolls sideways. `name` labels it for screen readers."""
     return tag("div", content, class_="wide", role="group", aria_label=name, tabindex="0")
 
 
-def names(nodes: Sequence[str], shown: str, max_names: int) -> Markup:
-    """Render node names. A long list is collapsed under the label `shown`, and cut."""
-    if len(nodes) <= _FEW:
+def names(nodes: Sequence[str], summary: str, max_names: int) -> Markup:
+    """Render the names of nodes or pods.
+
+    A long list is collapsed under the text `summary`, and is cut after `max_names` names.
+    """
+    if len(nodes) <= _MAX_UNCOLLAPSED_NAMES:
         return Markup(" ".join(tag("span", node, class_="name") for node in nodes))
-    rest = len(nodes) - max_names
-    listed = ", ".join(nodes[:max_names]) + (f", … {rest} more" if rest > 0 else "")
-    return tag("details", tag("summary", shown), tag("p", listed, class_="name"))
+    omitted = len(nodes) - max_names
+    text = ", ".join(nodes[:max_names])
+    if omitted > 0:
+        text += f", … {omitted} more"
+    return tag("details", tag("summary", summary), tag("p", text, class_="name"))
 
 
-_FEW = 3
+_MAX_UNCOLLAPSED_NAMES = 3
 
 
 @cache
-def _file(name: str) -> str:
+def _read_asset(name: str) -> str:
     return files(__package__).joinpath(name).read_text(encoding="utf-8")
 
 
-def _hash(text: str) -> str:
+def _csp_hash(text: str) -> str:
+    """Return the hash with which a Content-Security-Policy allows an inline script or style."""
     digest = base64.b64encode(hashlib.sha256(text.encode()).digest()).decode()
     return f"sha256-{digest}"

@@ -1,4 +1,8 @@
-"""Renders a PodGroupReport or a QueueReport as HTML."""
+"""Renders the answer of `kschedx why` about a Volcano PodGroup or queue as an HTML page.
+
+Each page begins with the "card", which is the short answer that a terminal shows. The parameter
+`source` names the input for the footer, such as "context prod".
+"""
 
 from kschedx.output.render.html.markup import Markup
 from kschedx.output.render.html.page import page, paragraphs, section, table
@@ -13,7 +17,7 @@ def render_group(report: PodGroupReport, source: str) -> str:
         group_card(report),
         section("Members", table("Members", ["pod", "why"], report.group.members())),
         section("Details", paragraphs(report.group.paragraphs())),
-        _queue(report.queue) if report.queue is not None else "",
+        _queue_section(report.queue) if report.queue is not None else "",
         section("Notes", paragraphs(("Note", note) for note in report.notes)),
         source=source,
     )
@@ -23,14 +27,15 @@ def render_queue(report: QueueReport, source: str) -> str:
     """Render a queue and the PodGroups that wait in it."""
     return page(
         queue_card(report, details=True),
-        _queue(report.queue),
+        _queue_section(report.queue),
         section("Notes", paragraphs(("Note", note) for note in report.notes)),
         source=source,
     )
 
 
-def _queue(queue: QueueRow) -> Markup:
+def _queue_section(queue: QueueRow) -> Markup:
+    """Render a section with the queue's share, usage and limit of each resource."""
     columns = ["resource", "deserves", "has", "requested", "at most"]
     rows = [(name, *resource.cells(name)) for name, resource in queue.resources.items()]
-    name = f"Queue {queue.name}"
-    return section(name, table(name, columns, rows, numbers=columns[1:]))
+    heading = f"Queue {queue.name}"
+    return section(heading, table(heading, columns, rows, numbers=columns[1:]))

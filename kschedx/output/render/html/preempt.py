@@ -1,4 +1,9 @@
-"""Renders a PreemptReport as HTML."""
+"""Renders the report of `kschedx preempt` as an HTML page.
+
+The page begins with the "card", which is the short answer that a terminal shows. Tables of the
+candidates follow. As in kube-scheduler, a candidate is a node on which the pod would fit after some
+pods, the victims, are evicted.
+"""
 
 from typing import Final
 
@@ -14,42 +19,53 @@ _MAX_VICTIMS: Final = 50
 
 
 def render_preempt(report: PreemptReport, source: str) -> str:
-    """Render the card, the candidate nodes, their ranking, and what happens next."""
-    shown = report.candidates[:_MAX_CANDIDATES]
-    left = len(report.candidates) - len(shown)
-    evicts = [
-        (_node(candidate), _victims(candidate), join_names([pod.key for pod in candidate.spared]))
-        for candidate in shown
+    """Render the card, the candidate nodes, their ranking, and what happens next.
+
+    `source` names the input for the footer, such as "context prod".
+    """
+    candidates = report.candidates[:_MAX_CANDIDATES]
+    victim_rows = [
+        (
+            _node_cell(candidate),
+            _victim_list(candidate),
+            join_names([pod.key for pod in candidate.spared]),
+        )
+        for candidate in candidates
     ]
-    figures = [(_node(candidate), *report.figures(candidate)) for candidate in shown]
+    # `CRITERIA` are the figures by which the scheduler chooses among several candidates.
+    ranking_rows = [(_node_cell(candidate), *report.figures(candidate)) for candidate in candidates]
+    ranking = Markup()
+    if len(candidates) > 1:
+        ranking_table = table(COMPARISON, ["node", *CRITERIA], ranking_rows, numbers=CRITERIA)
+        ranking = section(COMPARISON, ranking_table)
     return page(
         preempt_card(report),
         section(
             "Candidates",
-            table("Candidates", ["node", "evicts", "spared"], evicts),
-            render_remainder(left, "candidate"),
+            table("Candidates", ["node", "evicts", "spared"], victim_rows),
+            render_remainder(len(report.candidates) - len(candidates), "candidate"),
         ),
+        # This section is for a job that waits for Kueue, which evicts whole workloads.
         section(
             "Evicted",
             table("Evicted", ["priority", "workload", "ClusterQueue"], report.evicted_workloads),
         ),
         section("What follows", paragraphs(report.consequences())),
-        section(COMPARISON, table(COMPARISON, ["node", *CRITERIA], figures, numbers=CRITERIA))
-        if len(shown) > 1
-        else "",
+        ranking,
         section("Dry run", paragraphs(report.dry_run())),
         source=source,
         title=report.premise,
     )
 
 
-def _node(candidate: RankedCandidate) -> str:
+def _node_cell(candidate: RankedCandidate) -> str:
+    """Return the name of the candidate's node, in bold if the scheduler would choose it."""
     return tag("strong", candidate.node) if candidate.chosen else candidate.node
 
 
-def _victims(candidate: RankedCandidate) -> Markup:
+def _victim_list(candidate: RankedCandidate) -> Markup:
     items = [tag("li", victim.text) for victim in candidate.victims[:_MAX_VICTIMS]]
-    left = len(candidate.victims) - len(items)
-    if left:
-        items.append(tag("li", f"and {format_count(left, 'more pod')}"))
+    omitted = len(candidate.victims) - len(items)
+    if omitted:
+        items.append(tag("li", f"and {format_count(omitted, 'more pod')}"))
     return tag("ul", *items, class_="plain")

@@ -1,4 +1,4 @@
-"""Selects the HTML renderer for a report."""
+"""The entry point for `-o html`, which selects the renderer for the type of a report."""
 
 from collections.abc import Callable, Mapping
 from typing import Any, Final
@@ -18,7 +18,7 @@ from kschedx.output.reports.upgrade import RolloutList, RolloutReport
 from kschedx.output.reports.what_if import WhatIfReport
 from kschedx.output.reports.why import WhyReport
 
-_PAGES: Final[Mapping[type, Callable[[Any, str], str]]] = {
+_RENDERERS: Final[Mapping[type, Callable[[Any, str], str]]] = {
     CheckReport: render_check,
     DrainReport: render_drain,
     PodGroupReport: render_group,
@@ -31,7 +31,11 @@ _PAGES: Final[Mapping[type, Callable[[Any, str], str]]] = {
 
 
 def render_html(report: object, source: str = "") -> str:
-    """Render a report as one self-contained HTML document. `source` says what was read."""
+    """Render a report as one self-contained HTML document.
+
+    `source` names the input for the footer, such as "context prod" or "cluster.json".
+    """
+    # WhatIfReport has several subclasses, which a lookup by exact type would miss.
     if isinstance(report, WhatIfReport):
         return render_what_if(report, source)
-    return _PAGES[type(report)](report, source)
+    return _RENDERERS[type(report)](report, source)

@@ -1,10 +1,15 @@
-"""Renders a RolloutReport or a RolloutList as HTML."""
+"""Renders the report on one simulated rollout, or on several, as an HTML page.
+
+A page begins with the "card", which is the short answer that a terminal shows. For one rollout,
+timelines of the pods on their nodes follow. Each timeline shows a "run", which is the rollout
+simulated in one order of events. The parameter `source` names the input for the footer.
+"""
 
 from collections.abc import Sequence
 from typing import Final
 
 from kschedx.base.words import format_count
-from kschedx.changes.scenarios.rollout.report import PolicyOutcome, RolloutRun
+from kschedx.changes.scenarios.rollout.report import PolicyOutcome, RolloutOutcome, RolloutRun
 from kschedx.model.cluster.clock import format_time
 from kschedx.output.render import tones
 from kschedx.output.render.html.lanes import LanePeriod, PeriodCollector, event_table, lanes
@@ -16,60 +21,73 @@ from kschedx.output.reports.upgrade import RolloutList, RolloutReport
 
 def render_rollout(report: RolloutReport, source: str) -> str:
     """Render a rollout's card, its timeline, its final state, and the timeline with each fix."""
-    run = report.worst
-    failed = [f"{each.message}: {each.reason}" for each in report.failed_edits]
-    with_fixes = (
-        _timeline(f"What happens with fix {number}", each)
-        for number, each in enumerate(report.with_fixes, start=1)
+    worst_run = report.worst
+    failed_fixes = [f"{edits.message}: {edits.reason}" for edits in report.failed_edits]
+    timelines_with_fixes = (
+        _timeline_section(f"What happens with fix {number}", fixed_run)
+        for number, fixed_run in enumerate(report.with_fixes, start=1)
     )
-    ending = dict.fromkeys(filter(None, (run.reason, *run.not_checked, *report.ending)))
+    ending = dict.fromkeys(filter(None, (worst_run.reason, *worst_run.not_checked, *report.ending)))
     assumed = [("Assumed", text) for text in report.assumptions]
     return page(
         rollout_card(report),
         section(
-            "What happens", _lanes(run), bullets(ending), event_table(run.timeline, format_time)
+            "What happens",
+            _draw_timeline(worst_run),
+            bullets(ending),
+            event_table(worst_run.timeline, format_time),
         ),
-        _timeline(report.alternative, report.best) if report.best is not None else "",
-        *with_fixes,
-        section("What would not help (each simulated)", bullets(failed)),
-        _policies(report.policies),
+        _timeline_section(report.alternative, report.best) if report.best is not None else "",
+        *timelines_with_fixes,
+        section("What would not help (each simulated)", bullets(failed_fixes)),
+        _policy_section(report.policies),
         section("How this was found", paragraphs([*assumed, ("Simulated", report.search_summary)])),
         source=source,
         title=report.title,
     )
 
 
-def _timeline(heading: str, run: RolloutRun) -> Markup:
-    return section(heading, _lanes(run, legend=False), event_table(run.timeline, format_time))
+def _timeline_section(heading: str, run: RolloutRun) -> Markup:
+    return section(
+        heading, _draw_timeline(run, legend=False), event_table(run.timeline, format_time)
+    )
 
 
-def _lanes(run: RolloutRun, *, legend: bool = True) -> Markup:
+def _draw_timeline(run: RolloutRun, *, legend: bool = True) -> Markup:
     """Draw the timeline of a rollout, with the old pods that it never replaces."""
-    events = [entry for entry in run.timeline if entry.event in _STATES]
+    events = [entry for entry in run.timeline if entry.event in _STATE_AFTER_EVENT]
     if not events:
         return Markup()
-    pods = PeriodCollector(run.timeline[0].at_seconds)
-    for state, staying in (("running", run.remaining.items()), ("other", run.room_holders)):
-        for pod, node in staying:
-            if not any(entry.pod == pod for entry in events):
-                pods.enter(pod, LanePeriod(node, (pod,), state, pods.begin))
-    # Of other workloads' pods the timeline does not say when they are Ready.
-    involved = {entry.pod for entry in events if entry.event in _STARTED}.union(run.stuck)
+    collector = PeriodCollector(run.timeline[0].at_seconds)
+
+    # Two kinds of pods get a bar for the whole time if they have no event: the old pods that are
+    # never replaced, and the other pod that holds most of the room that a stuck pod lacks.
+    pods_with_events = {entry.pod for entry in events}
+    for state, pods_and_nodes in (("running", run.remaining.items()), ("other", run.room_holders)):
+        for pod, node in pods_and_nodes:
+            if pod not in pods_with_events:
+                collector.enter(pod, LanePeriod(node, (pod,), state, collector.begin))
+
+    # The timeline does not say when the pods of other workloads become Ready. So a pod that is
+    # bound, has no event on its readiness and is not stuck is drawn as another workload's.
+    rollout_pods = {entry.pod for entry in events if entry.event in _READINESS_EVENTS}.union(
+        run.stuck
+    )
     for entry in events:
         if entry.event == "deleted":
-            pods.was_running(entry.pod, entry.node, entry.at_seconds)
-        state = _STATES[entry.event]
-        if entry.event == "bound" and entry.pod not in involved:
+            collector.was_running(entry.pod, entry.node, entry.at_seconds)
+        state = _STATE_AFTER_EVENT[entry.event]
+        if entry.event == "bound" and entry.pod not in rollout_pods:
             state = "other"
         period = LanePeriod(
             entry.node, (entry.pod,), state, entry.at_seconds, entry.until, entry.message
         )
-        pods.enter(entry.pod, period)
+        collector.enter(entry.pod, period)
     stuck = run.stuck if run.outcome.stops else ()
-    return lanes(pods.periods(stuck), format_time, legend=legend)
+    return lanes(collector.periods(stuck), format_time, legend=legend)
 
 
-_STATES: Final = {
+_STATE_AFTER_EVENT: Final = {
     "deleted": "stopping",
     "created": "pending",
     "arrived": "pending",
@@ -79,22 +97,23 @@ _STATES: Final = {
     "not-ready": "starting",
     "volume-in-use": "starting",
 }
-_STARTED: Final = ("ready", "not-ready", "volume-in-use")
+"""For each type of event, the state in which the timeline draws the pod from then on."""
+_READINESS_EVENTS: Final = ("ready", "not-ready", "volume-in-use")
+"""The events that say whether a pod with a node becomes Ready."""
 
 
-def _policies(policies: Sequence[PolicyOutcome]) -> Markup:
-    rows = [
-        (
-            each.policy,
-            tag("span", each.outcome.value, class_=tones.ROLLOUTS[each.outcome])
-            if each.outcome is not None
-            else "does not apply",
-            each.reason,
-        )
-        for each in policies
-    ]
+def _policy_section(policies: Sequence[PolicyOutcome]) -> Markup:
+    """Render the rollout's outcome with the real scheduler, and with two proposed variants."""
+    rows = []
+    for policy in policies:
+        outcome = "does not apply" if policy.outcome is None else _outcome_cell(policy.outcome)
+        rows.append((policy.policy, outcome, policy.reason))
     heading = "Today's scheduler, and two proposals that no release has"
     return section(heading, table(heading, ["queue", "outcome", "why"], rows))
+
+
+def _outcome_cell(outcome: RolloutOutcome) -> Markup:
+    return tag("span", outcome.value, class_=tones.ROLLOUTS[outcome])
 
 
 def render_rollouts(report: RolloutList, source: str) -> str:
@@ -102,23 +121,24 @@ def render_rollouts(report: RolloutList, source: str) -> str:
     rows = [
         (
             str(rollout.workload),
-            tag("span", rollout.outcome.value, class_=tones.ROLLOUTS[rollout.outcome]),
+            _outcome_cell(rollout.outcome),
+            # Only a rollout that gets stuck, or may get stuck, has a step at which it stops.
             f"{rollout.step}/{rollout.steps}" if rollout.outcome.finding else "",
             rollout.cause,
             rollout.details,
         )
         for rollout in report.rollouts
     ]
-    room = [
-        (node, format_count(count, "rollout") if count else "none")
-        for node, count in report.room.items()
+    helped_by_node_size = [
+        (node_size, format_count(count, "rollout") if count else "none")
+        for node_size, count in report.room.items()
     ]
     return page(
         rollout_list_card(report),
         section(
             "Workloads", table("Workloads", ["workload", "outcome", "step", "why", "details"], rows)
         ),
-        section("Rollouts that complete with one more node", paragraphs(room)),
+        section("Rollouts that complete with one more node", paragraphs(helped_by_node_size)),
         section("How this was found", paragraphs(("Assumed", text) for text in report.assumptions)),
         source=source,
     )

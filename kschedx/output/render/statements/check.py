@@ -1,4 +1,9 @@
-"""The statements of `check`: one for each problem, with its rows and its first fix."""
+"""Turns the report of `kschedx check` into statements for an AI agent.
+
+Each problem in the manifests becomes one statement, with the facts behind it and its first fix. A
+statement has a code, a text and a `proof`, which is a JSON Pointer into the full report, such as
+"/problems/0".
+"""
 
 from collections.abc import Iterator
 
@@ -18,23 +23,27 @@ from kschedx.output.reports.check import CheckReport, Problem
 def of_check(report: CheckReport) -> Iterator[BriefStatement]:
     """Yield the problems, the most severe first, and then the notes."""
     for index, problem in enumerate(report.problems):
-        yield _of_problem(problem, f"/problems/{index}")
+        yield _problem_statement(problem, f"/problems/{index}")
     yield from of_texts("note", (*report.left_out, *report.notes), "/notes")
 
 
-def _of_problem(problem: Problem, proof: str) -> BriefStatement:
-    card = problem_card(problem)
+def _problem_statement(problem: Problem, proof: str) -> BriefStatement:
+    """Return one statement with a problem's verdict, objects, position, facts and first fix."""
+    card = problem_card(problem)  # the problem as people would read it
     sentences = [f"{problem.severity}: {card.verdict}."]
-    if problem.objects[1:]:
-        sentences.append(
-            f"They are {join_few_names([str(each.object) for each in problem.objects])}."
-        )
+    if len(problem.objects) > 1:
+        names = [str(affected.object) for affected in problem.objects]
+        sentences.append(f"They are {join_few_names(names)}.")
     if problem.position:
         sentences.append(f"See {problem.position}.")
-    text = " ".join(filter(None, (*sentences, card.outlook)))
+    if card.outlook:  # what happens if nobody acts
+        sentences.append(card.outlook)
+    text = " ".join(sentences)
     statement = BriefStatement(problem.rule, text, proof, rows=visible_rows(card.rows))
-    for fix in card.what_to_do.fixes.items[:1] if card.what_to_do else ():
-        step = of_fix("fix", fix.action, fix, proof)
-        rows = *statement.rows, Row(Label.FIX, fix.action_as_clause), *step.rows
-        return replace(statement, rows=rows, commands=step.commands)
-    return statement
+    if not card.what_to_do or not card.what_to_do.fixes.items:
+        return statement
+
+    fix = card.what_to_do.fixes.items[0]
+    fix_statement = of_fix("fix", fix.action, fix, proof)
+    rows = (*statement.rows, Row(Label.FIX, fix.action_as_clause), *fix_statement.rows)
+    return replace(statement, rows=rows, commands=fix_statement.commands)

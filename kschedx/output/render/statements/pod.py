@@ -1,4 +1,13 @@
-"""The statements on one Pending pod: where its rows belong, and the facts beyond its card."""
+"""Turns the explanation of one Pending pod into statements for an AI agent.
+
+A statement has a code, a text and a `proof`, which is a JSON Pointer into the full report. The
+parameter `proof` is the pointer to the part that a function describes, such as "/explanations/0".
+
+`pod_rows` gives a code and a proof to each labelled row of the short answer, called the card, and
+`of_pod` adds the facts that the card leaves out. A "lead" is a fact that may be behind the pod's
+diagnosis, such as a crashing network plugin. A "fallback" statement is dropped later if an earlier
+one has the same code and proof.
+"""
 
 from collections.abc import Iterator, Sequence
 from typing import Final
@@ -14,13 +23,16 @@ from kschedx.output.render.statements.statement import BriefStatement, as_fallba
 from kschedx.output.reports.explanation import Explanation, ReportedDiagnosis
 
 RowStatements = Iterator[tuple[Row, BriefStatement]]
-"""Rows, each with its statement. A later statement for a row replaces an earlier one."""
+"""Pairs of a row and its statement. If a row occurs again, the later statement is used."""
 _MAX_BLOCKERS: Final = 6
 _DERIVED: Final = StatementKind.DERIVED
 
 
 def diagnosis_rows(code: str, diagnosis: ReportedDiagnosis, proof: str) -> RowStatements:
-    """Yield the rows of a diagnosis. Those of a lead get the code and the proof of that lead."""
+    """Yield each row of a diagnosis with a statement that has this `code`.
+
+    The rows that come from a lead are yielded again, with the code and the proof of that lead.
+    """
     yield from ((row, row_statement(code, row, proof)) for row in diagnosis.rows)
     for index, lead in enumerate(diagnosis.leads):
         for row in lead.rows:
@@ -29,7 +41,11 @@ def diagnosis_rows(code: str, diagnosis: ReportedDiagnosis, proof: str) -> RowSt
 
 
 def pod_rows(explanation: Explanation, proof: str) -> RowStatements:
-    """Yield the rows of a pod. Those with a part of their own in the report point to it."""
+    """Yield each row that the pod's card may have, with its statement.
+
+    A row with more specific evidence, such as on preemption, is yielded again with a proof for
+    that.
+    """
     diagnosis = explanation.diagnosis
     preemption = explanation.preemption
     yield from diagnosis_rows(explanation.situation, diagnosis, f"{proof}/diagnosis")
@@ -46,77 +62,90 @@ def pod_rows(explanation: Explanation, proof: str) -> RowStatements:
 
 
 def of_diagnosis(code: str, diagnosis: ReportedDiagnosis, proof: str) -> Iterator[BriefStatement]:
-    """Yield a diagnosis and its leads, for the case that no row of the card has their codes."""
-    source = next(filter(None, (each.source for each in diagnosis.clauses)), None)
-    text = diagnosis.reason or f"It {diagnosis.state}"
+    """Yield a diagnosis and its leads as fallbacks, in case no row of the card covers them."""
+    source = next((clause.source for clause in diagnosis.clauses if clause.source), None)
+    text = diagnosis.reason or f"It {diagnosis.state}"  # such as "It is Pending"
     yield as_fallback(BriefStatement(code, text, proof, source=source, kind=_DERIVED))
-    yield from _of_leads(diagnosis.leads, proof)
+    yield from _lead_statements(diagnosis.leads, proof)
 
 
-def _of_leads(leads: Sequence[Lead], proof: str) -> Iterator[BriefStatement]:
+def _lead_statements(leads: Sequence[Lead], proof: str) -> Iterator[BriefStatement]:
     for index, lead in enumerate(leads):
-        if lead.in_headline or lead.code != "warning":  # other Warnings are also reported
-            text = f"{', and '.join(each.message for each in lead.chain)} ({lead.certainty})"
-            statement = BriefStatement(
-                Topic.LEAD.code, text, f"{proof}/leads/{index}", source=lead.source, kind=lead.kind
-            )
-            yield as_fallback(_with_certainty(statement, lead))
+        # A Warning event that is not in the headline is listed among the "also reported" items.
+        if lead.code == "warning" and not lead.in_headline:
+            continue
+        # The chain is the lead and the leads behind it.
+        messages = ", and ".join(link.message for link in lead.chain)
+        statement = BriefStatement(
+            Topic.LEAD.code,
+            f"{messages} ({lead.certainty})",
+            f"{proof}/leads/{index}",
+            source=lead.source,
+            kind=lead.kind,
+        )
+        yield as_fallback(_with_certainty(statement, lead))
 
 
 def _with_certainty(statement: BriefStatement, lead: Lead) -> BriefStatement:
+    """Mark the statement as "to-check", unless the cluster's objects show the lead's connection."""
     is_seen = lead.certainty is Certainty.SEEN
     return statement if is_seen else replace(statement, kind=StatementKind.TO_CHECK)
 
 
 def of_pod(explanation: Explanation, proof: str) -> Iterator[BriefStatement]:
-    """Yield the facts on a pod that its card leaves to the details."""
+    """Yield the facts about a pod that go beyond the short answer, the most important first."""
     yield from of_diagnosis(explanation.situation, explanation.diagnosis, f"{proof}/diagnosis")
-    yield from _causes(explanation, proof)
-    yield from map(as_fallback, _remedies(explanation, proof))
-    status = Origin("Pod", explanation.pod.namespace, explanation.pod.name, "status")
-    for topic, text in explanation.place():
-        source = status if topic is Topic.KUBELET else None
+    yield from _cause_statements(explanation, proof)
+    yield from map(as_fallback, _remedy_statements(explanation, proof))
+    # The kubelet's and the scheduler's own words are quoted from the pod's status.
+    pod_status = Origin("Pod", explanation.pod.namespace, explanation.pod.name, "status")
+    for topic, text in explanation.place():  # on the pod's assigned or nominated node
+        source = pod_status if topic is Topic.KUBELET else None
         yield BriefStatement(topic.code, text, proof, source=source)
-    for index, reason in enumerate(explanation.recorded.reasons if explanation.recorded else ()):
-        about = format_count(reason.nodes, "node") if reason.nodes else "the pod"
-        text = f"{about}: {reason.message}"
+    recorded_reasons = explanation.recorded.reasons if explanation.recorded else ()
+    for index, reason in enumerate(recorded_reasons):
+        subject = format_count(reason.nodes, "node") if reason.nodes else "the pod"
+        text = f"{subject}: {reason.message}"
         yield BriefStatement(
-            "recorded-message", text, f"{proof}/recorded/reasons/{index}", source=status
+            "recorded-message", text, f"{proof}/recorded/reasons/{index}", source=pod_status
         )
     for index, remark in enumerate(explanation.remarks):
-        where = f"{proof}/remarks/{index}"
-        yield as_fallback(BriefStatement(remark.code, remark.message, where, kind=_DERIVED))
+        remark_proof = f"{proof}/remarks/{index}"
+        yield as_fallback(BriefStatement(remark.code, remark.message, remark_proof, kind=_DERIVED))
     for topic, text in explanation.details():
-        if topic not in (Topic.DETAILS, Topic.PREEMPTION, Topic.LEAD):  # these come above
+        # The remarks (DETAILS), preemption and the leads have been yielded above.
+        if topic not in (Topic.DETAILS, Topic.PREEMPTION, Topic.LEAD):
             yield BriefStatement(topic.code, text, proof, is_fallback=topic is Topic.NOT_REPLAYED)
+    # For a pod that the scheduler skips, such as a gated one, this is the result if it were tried.
     if explanation.otherwise is not None:
         proof = f"{proof}/otherwise"
         yield BriefStatement("if-it-were-tried", explanation.otherwise.diagnosis.reason, proof)
-        yield from _causes(explanation.otherwise, proof)
+        yield from _cause_statements(explanation.otherwise, proof)
 
 
-def _causes(explanation: Explanation, proof: str) -> Iterator[BriefStatement]:
+def _cause_statements(explanation: Explanation, proof: str) -> Iterator[BriefStatement]:
+    """Yield the causes that reject the pod before any node is checked, then those for nodes."""
     for index, cause in enumerate(explanation.rejection):
         yield BriefStatement(cause.code, cause.message, f"{proof}/rejection/{index}")
     for index, blocker in enumerate(explanation.blockers[:_MAX_BLOCKERS]):
         nodes = f"{len(blocker.nodes)} of {format_count(explanation.node_count, 'node')}"
-        how = "rules out" if blocker.checked else "may rule out"
-        text = f"This {how} {nodes} (closest: {blocker.nearest}): {blocker.subject}"
+        verb = "rules out" if blocker.checked else "may rule out"
+        text = f"This {verb} {nodes} (closest: {blocker.nearest}): {blocker.subject}"
         yield BriefStatement(blocker.cause.code, text, f"{proof}/blockers/{index}")
-    if rest := explanation.blockers[_MAX_BLOCKERS:]:
-        more = format_count(len(rest), "more cause")
+    if omitted := explanation.blockers[_MAX_BLOCKERS:]:
+        more = format_count(len(omitted), "more cause")
         yield BriefStatement("more-causes", more, f"{proof}/blockers")
 
 
-def _remedies(explanation: Explanation, proof: str) -> Iterator[BriefStatement]:
-    """Yield what preemption and the autoscaler do, and that no fix is known."""
+def _remedy_statements(explanation: Explanation, proof: str) -> Iterator[BriefStatement]:
+    """Yield what preemption and the autoscaler would do, and a statement if no fix was found."""
     preemption = explanation.preemption
     scale_up = explanation.scale_up
     fixes = explanation.fixes
     if preemption is not None:
         code = f"preemption-{preemption.verdict}"
-        where = f"{proof}/preemption"
-        yield BriefStatement(code, preemption.message, where, label=Label.PREEMPTION)
+        preemption_proof = f"{proof}/preemption"
+        yield BriefStatement(code, preemption.message, preemption_proof, label=Label.PREEMPTION)
     if scale_up is not None:
         yield BriefStatement("autoscaler", scale_up.message, f"{proof}/scaleUp")
     if fixes is not None and not fixes.items:

@@ -1,4 +1,10 @@
-"""The statements of `preempt`."""
+"""Turns the report of `kschedx preempt` into statements for an AI agent.
+
+A statement has a code, such as "victim", a text, and a proof, which is a JSON Pointer to its
+evidence in the full report. The first statements come from the report's "card", which is the short
+answer that a terminal shows. A "fallback" is dropped later if an earlier statement has the same
+code and proof.
+"""
 
 from collections.abc import Iterator
 from typing import Final
@@ -18,7 +24,7 @@ from kschedx.output.reports.cards.preempt import preempt_card
 from kschedx.output.reports.preempt import PreemptReport
 
 _MAX_CANDIDATES: Final = 6
-_PROOFS: Final = {
+_PROOF_BY_TOPIC: Final = {
     Topic.NOT_CHECKED: "/unchecked",
     Topic.TRIED: "/tried",
     Topic.NO_HELP: "/notHelpful",
@@ -33,32 +39,44 @@ _PROOFS: Final = {
     Topic.IGNORED: "/unknownFields",
     Topic.NOT_REPLAYED: "/notModelled",
 }
+"""For each topic of the report's paragraphs, the JSON Pointer to the data behind it."""
 
 
 def of_preemption(report: PreemptReport) -> Iterator[BriefStatement]:
-    """Yield the card, and then the candidates and the steps of the dry run."""
+    """Yield the statements for the card, for the candidate nodes, and for how one is chosen."""
     card = preempt_card(report)
-    victims = "/higherPriority" if report.higher_priority else ""
-    victims += "/outcome/evictions" if report.outcome_of_evictions else "/evicted"
+    victims_proof = _victims_proof(report)
     outcome = report.outcome_of_evictions
-    has_victims = outcome.evictions if outcome else report.victims
+    has_victims = bool(outcome.evictions if outcome else report.victims)
     for row in visible_rows(card.rows):
         if row.label is Label.PREEMPTION and has_victims:
-            yield row_statement("victim", row, victims)
+            yield row_statement("victim", row, victims_proof)
         else:
             yield row_statement("story", row, "/story")
     yield from of_outlook("story", card, "/outlook")
     yield from fix_statements(card.what_to_do, "/fixes")
+
+    # The diagnosis and the victims must be stated even if no visible row has them.
     if report.diagnosis:
         yield as_fallback(BriefStatement("story", report.diagnosis, "/story"))
     for row in card.rows:
         if row.label is Label.PREEMPTION and has_victims:
-            yield as_fallback(row_statement("victim", row, victims))
+            yield as_fallback(row_statement("victim", row, victims_proof))
+
+    # For a job that waits for Kueue, the victims are whole workloads.
     for index, (priority, name, queue) in enumerate(report.evicted_workloads):
         text = f"{name}, priority {priority}, in ClusterQueue {queue}"
         yield BriefStatement("victim", text, f"/admission/evicts/{index}")
     for index, candidate in enumerate(report.candidates[:_MAX_CANDIDATES]):
-        text = f"{candidate.node}: evicts {join_names([each.text for each in candidate.victims])}"
+        victims = join_names([victim.text for victim in candidate.victims])
+        text = f"{candidate.node}: evicts {victims}"
         yield BriefStatement("candidate", text, f"/candidates/{index}")
     for topic, text in (*report.dry_run(), *report.consequences()):
-        yield BriefStatement(topic.code, text, _PROOFS.get(topic, ""))
+        yield BriefStatement(topic.code, text, _PROOF_BY_TOPIC.get(topic, ""))
+
+
+def _victims_proof(report: PreemptReport) -> str:
+    """Return the JSON Pointer to the pods that would be evicted."""
+    # If the pod needs a higher priority to preempt, the victims are those at that priority.
+    parent = "/higherPriority" if report.higher_priority else ""
+    return parent + ("/outcome/evictions" if report.outcome_of_evictions else "/evicted")

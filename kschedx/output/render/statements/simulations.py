@@ -1,4 +1,12 @@
-"""The statements on rollouts, drains and node upgrades."""
+"""Turns the reports of simulations, such as rollouts and drains, into statements for an AI agent.
+
+A statement has a code, a text and a proof, which is a JSON Pointer to its evidence in the full
+report. The most important statements come first, because a long answer is cut at the end.
+
+Most statements come from the report's "card", which is the short answer that a terminal shows. An
+"effect" is what the simulated change does to the Ready pods of one workload. A "fallback" is
+dropped later if an earlier statement has the same code and proof.
+"""
 
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
@@ -31,7 +39,7 @@ _MAX_RISKS: Final = 8
 
 
 def of_rollouts(report: RolloutList) -> Iterator[BriefStatement]:
-    """Yield the card of several rollouts, with a statement for each of them."""
+    """Yield the statements for a list of rollouts, with one for each workload's outcome."""
     card = rollout_list_card(report)
     yield from (row_statement("note", row, "/warnings") for row in visible_rows(card.rows))
     yield from of_effects(report.effects, serious=True)
@@ -40,14 +48,14 @@ def of_rollouts(report: RolloutList) -> Iterator[BriefStatement]:
         yield BriefStatement(rollout.outcome, text, f"/rollouts/{index}")
         yield from (row_statement("note", row, "/warnings") for row in rollout.rows)
     yield from of_outlook("note", card, "/story")
-    yield from _hidden_warnings(card.rows)
+    yield from _detail_warning_statements(card.rows)
     yield BriefStatement("note", report.footer, "/rollouts")
 
 
 def of_rollout(report: RolloutReport) -> Iterator[BriefStatement]:
-    """Yield the card of a rollout, how it ends, and what the simulation assumes."""
-    yield from _of_assessment(report.assessment)
-    yield from _of_card(rollout_card(report), report.outcome, report.effects)
+    """Yield the statements for one rollout: its risks, its card, its end and its assumptions."""
+    yield from _risk_statements(report.assessment)
+    yield from _card_statements(rollout_card(report), report.outcome, report.effects)
     yield BriefStatement("note", report.title, "/change")
     yield from of_texts("at-the-end", report.ending, "/worst")
     for index, failed in enumerate(report.failed_edits):
@@ -55,53 +63,60 @@ def of_rollout(report: RolloutReport) -> Iterator[BriefStatement]:
         yield BriefStatement("does-not-help", text, f"/failedEdits/{index}")
     yield from of_texts("assumed", report.assumptions, "/assumptions")
     yield BriefStatement("simulated", report.search_summary, "/search")
-    known = f"the controller was {report.controller_basis.phrase}"
-    yield BriefStatement("note", known, "/controllerBasis")
+    yield BriefStatement(
+        "note", f"the controller was {report.controller_basis.phrase}", "/controllerBasis"
+    )
 
 
 def of_drain(report: DrainReport) -> Iterator[BriefStatement]:
-    """Yield the card of a drain, its effect on each workload, and what the simulation assumes."""
-    yield from _of_assessment(report.assessment)
-    yield from _of_card(drain_card(report, details=True), report.outcome, report.effects)
+    """Yield the statements for a drain: its risks, its card, what blocks it and its assumptions."""
+    yield from _risk_statements(report.assessment)
+    yield from _card_statements(drain_card(report, details=True), report.outcome, report.effects)
     yield from of_texts("held-by", report.worst.held_by, "/worst/blocked")
     yield from of_texts("assumed", report.assumptions, "/assumptions")
     yield BriefStatement("simulated", report.search.message, "/search")
 
 
 def of_what_if(report: WhatIfReport) -> Iterator[BriefStatement]:
-    """Yield the card of a script, a failure or a maximum, with all effects, the worst first."""
+    """Yield the statements for a script, for a failure of nodes, or for a search for a maximum."""
     card = what_if_card(report)
     if isinstance(report, NodeCaseList):
-        yield from _of_cases(report)
-    if card.what_to_do is not None:  # a report of this kind has no `avoid` to prove them with
+        yield from _case_statements(report)
+    if card.what_to_do is not None:
+        # Leave out the harmful fixes, because this report has no "/avoid" for their proofs.
         fixes = replace(card.what_to_do.fixes, avoid=())
         card = replace(card, what_to_do=replace(card.what_to_do, fixes=fixes))
-    yield from _of_assessment(report.assessment)
-    yield from _of_card(card, report.outcome, report.effects, "/rows")
+    yield from _risk_statements(report.assessment)
+    yield from _card_statements(card, report.outcome, report.effects, "/rows")
     yield from of_texts("assumed", report.assumptions, "/assumptions")
 
 
-def _of_cases(report: NodeCaseList) -> Iterator[BriefStatement]:
-    for index, each in enumerate(report.workloads):
-        entry = workload_entry(each, report.noun)
+def _case_statements(report: NodeCaseList) -> Iterator[BriefStatement]:
+    """Yield the fragile workloads, and the outcome of each case, such as the loss of one node."""
+    for index, workload in enumerate(report.workloads):
+        entry = workload_entry(workload, report.noun)
         text = ". ".join((entry.title, *(f"{row.label}: {row.text}" for row in entry.rows)))
-        yield BriefStatement(each.fragility, text, f"/workloads/{index}")
+        yield BriefStatement(workload.fragility, text, f"/workloads/{index}")
     for index, case in enumerate(report.cases):
         yield BriefStatement(
             case.outcome, f"{case.name}: {case.cause or case.outcome}", f"/cases/{index}"
         )
 
 
-def _of_assessment(assessment: Assessment) -> Iterator[BriefStatement]:
-    """Yield the worst risks. The card's rows have the doubts."""
+def _risk_statements(assessment: Assessment) -> Iterator[BriefStatement]:
+    """Yield the worst risks of the change. Its doubts are omitted, as the card's rows have them."""
     for index, risk in enumerate(assessment.risks[:_MAX_RISKS]):
         yield BriefStatement(risk.code, risk.message, f"/assessment/risks/{index}")
 
 
-def _of_card(
+def _card_statements(
     card: Card, outcome: str, effects: Sequence[Effect], proof: str = "/worst/timeline"
 ) -> Iterator[BriefStatement]:
-    """Yield the card of one simulation. At least one statement has the `outcome` as its code."""
+    """Yield the statements for the card of one simulation, and for its `effects`.
+
+    At least one statement has the `outcome`, such as "deadlock", as its code. `proof` points to the
+    evidence for that outcome.
+    """
     for row in visible_rows(card.rows):
         if is_warning(row):
             yield row_statement("note", row, "/warnings")
@@ -114,13 +129,13 @@ def _of_card(
     yield from of_outlook(outcome, card, "/outlook")
     yield from fix_statements(card.what_to_do, "", "fixes")
     yield from of_effects(effects, serious=False)
-    yield from _hidden_warnings(card.rows)
+    yield from _detail_warning_statements(card.rows)
 
 
-def _hidden_warnings(rows: Iterable[Row]) -> Iterator[BriefStatement]:
+def _detail_warning_statements(rows: Iterable[Row]) -> Iterator[BriefStatement]:
+    """Yield the side effects, obstacles and doubts that a terminal shows only with --details."""
     for row in rows:
         if row.is_detail and is_warning(row):
-            # Harm is only a detail if the verdict or another row has it.
-            yield replace(
-                row_statement("note", row, "/warnings"), is_fallback=row.label is Label.HARM
-            )
+            # A Harm row is a detail only if the verdict or another row already names the harm.
+            is_repetition = row.label is Label.HARM
+            yield replace(row_statement("note", row, "/warnings"), is_fallback=is_repetition)

@@ -1,4 +1,10 @@
-"""A statement for an AI agent, and the statements for the parts that all cards have."""
+"""Defines `BriefStatement`, one fact in the answer for an AI agent, and ways to build it.
+
+For example, a fix becomes a statement with the code "fix", the text "Uncordon n1", its commands,
+and the proof "/fixes/items/0", which is a JSON Pointer into the full report. The functions here
+convert the parts that all "cards" have. A card is the short answer that a terminal shows, and its
+rows are labelled lines, such as "Needs: 2 cpu".
+"""
 
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
@@ -13,6 +19,7 @@ from kschedx.output.reports.cards.card import Card, WhatToDo
 from kschedx.replay.simulate.effect import Effect
 
 _COMMAND_LABELS: Final = (Label.RUN, Label.CHECK)
+"""The labels of the rows in which a fix has its commands."""
 
 
 class BriefStatement(Record):
@@ -28,34 +35,36 @@ class BriefStatement(Record):
     """A JSON Pointer to the part of the report that supports the statement."""
     commands: tuple[str, ...] = ()
     source: Origin | None = None
-    """The field that reports it; None unless it is reported."""
+    """The object and field from which the text is quoted; None if kschedx has worked it out."""
     kind: StatementKind = StatementKind.REPLAYED
+    """The kind of evidence behind the statement, such as a simulation or a quoted field."""
     label: Label | None = None
-    """The label, if the statement is a row."""
+    """The label of the row from which the statement was made; None if it is not from a row."""
     rows: tuple[Row, ...] = ()
-    """The rows below a fix or an entry."""
+    """Further labelled lines that belong to the statement, such as the harm that a fix does."""
     target: str = ""
-    """What to ask `why` about for the full answer on an entry."""
+    """For one cause in an overview, the pod or workload to ask `why` about for a full answer."""
     is_fallback: bool = False
-    """Whether it is left out if an earlier statement has its code and its proof."""
+    """Whether to leave the statement out if an earlier one has the same code and proof."""
 
 
 def as_fallback(statement: BriefStatement) -> BriefStatement:
-    """Return the statement as one that only stands in for a part that the card may lack."""
+    """Return a copy that is left out if an earlier statement has the same code and proof."""
     return replace(statement, is_fallback=True)
 
 
 def without_repetitions(statements: Iterable[BriefStatement]) -> Iterator[BriefStatement]:
-    """Yield the statements without the fallbacks that are not needed."""
-    said = set()
+    """Yield the statements, except for each fallback whose code and proof have occurred before."""
+    seen: set[tuple[str, str]] = set()
     for statement in statements:
-        if not (statement.is_fallback and (statement.code, statement.proof) in said):
+        key = (statement.code, statement.proof)
+        if not (statement.is_fallback and key in seen):
             yield statement
-        said.add((statement.code, statement.proof))
+        seen.add(key)
 
 
 def visible_rows(rows: Iterable[Row]) -> tuple[Row, ...]:
-    """Return the rows of the short answer."""
+    """Return the rows that a terminal shows without --details."""
     return tuple(row for row in rows if not row.is_detail)
 
 
@@ -65,16 +74,18 @@ def row_statement(code: str, row: Row, proof: str) -> BriefStatement:
 
 
 def of_outlook(code: str, card: Card, proof: str) -> Iterator[BriefStatement]:
-    """Yield what happens if nobody acts, if the card says it."""
+    """Yield a statement on what happens if nobody acts; nothing if the card does not say."""
     if card.outlook:
         yield BriefStatement(code, card.outlook, proof, kind=StatementKind.DERIVED)
 
 
 def of_fix(code: str, action: str, fix: Fix, proof: str) -> BriefStatement:
-    """Return a statement with the rows of a fix. Its commands are not repeated in them."""
-    rows = (
-        row for row in visible_rows(fix.rows) if not (row.label in _COMMAND_LABELS and row.lines)
-    )
+    """Return a statement with the text `action`, and with the commands and the rows of a fix."""
+    rows = []
+    for row in visible_rows(fix.rows):
+        has_commands = row.label in _COMMAND_LABELS and row.lines
+        if not has_commands:  # the statement has a field of its own for commands
+            rows.append(row)
     commands = (*fix.script, *fix.confirm_commands)
     return BriefStatement(code, action, proof, commands, kind=fix.kind, rows=tuple(rows))
 
@@ -82,21 +93,25 @@ def of_fix(code: str, action: str, fix: Fix, proof: str) -> BriefStatement:
 def fix_statements(
     to_do: WhatToDo | None, parent: str, key: str = "items"
 ) -> Iterator[BriefStatement]:
-    """Yield the fixes that a card shows, at "<parent>/<key>", and then the harmful ones."""
+    """Yield the fixes that a card shows, or else why there is none, and then what not to do.
+
+    `parent` is the JSON Pointer to the object that has the list of fixes, and `key` is the name of
+    that list. So the proof of the first fix is "<parent>/<key>/0".
+    """
     if to_do is None:
         return
-    for index, (_, fix) in enumerate(to_do.shown(details=False)):
-        action = fix.action_after_others if index else fix.action
-        yield of_fix("fix", action, fix, f"{parent}/{key}/{index}")
-    if to_do.is_needed and not to_do.fixes.items:
-        commands = tuple(line for row in to_do.fixes.check for line in row.lines)
-        hints = tuple(row for row in to_do.fixes.check if not row.lines)
-        yield BriefStatement(
-            "no-fix", to_do.fixes.why_none, parent or f"/{key}", commands, rows=hints
-        )
     fixes = to_do.fixes
-    if fixes.why_no_way_back:
+    for index, (_, fix) in enumerate(to_do.shown(details=False)):
+        action = fix.action_after_others if index else fix.action  # such as "Or uncordon n1"
+        yield of_fix("fix", action, fix, f"{parent}/{key}/{index}")
+    if to_do.is_needed and not fixes.items:
+        # Without a fix, the rows of `check` tell the user where to look.
+        commands = tuple(line for row in fixes.check for line in row.lines)
+        hints = tuple(row for row in fixes.check if not row.lines)
+        yield BriefStatement("no-fix", fixes.why_none, parent or f"/{key}", commands, rows=hints)
+    if fixes.why_no_way_back:  # undoing the change that caused the problem no longer helps
         yield BriefStatement("avoid", fixes.why_no_way_back, f"{parent}/whyNoWayBack")
+    # `all_warnings` has one item for each of `tempting`, and then one for each of `avoid`.
     proofs = [f"{parent}/tempting/{index}" for index in range(len(fixes.tempting))]
     proofs += (f"{parent}/avoid/{index}" for index in range(len(fixes.avoid)))
     for warning, proof in zip(fixes.all_warnings, proofs, strict=True):
@@ -114,7 +129,11 @@ def of_texts(code: str, texts: Iterable[str], proof: str) -> Iterator[BriefState
 
 
 def of_effects(effects: Sequence[Effect], *, serious: bool) -> Iterator[BriefStatement]:
-    """Yield a statement for each workload that loses pods, the worst first."""
-    for index, each in enumerate(effects):
-        if each.is_serious == serious and (each.dips or each.disruptions):
-            yield BriefStatement("fewer-ready-pods", effect_sentence(each), f"/effects/{index}")
+    """Yield a statement for each workload that loses pods in a simulation.
+
+    `serious` selects either the serious effects or the others, so that a caller can put them at
+    different places in the answer.
+    """
+    for index, effect in enumerate(effects):
+        if effect.is_serious == serious and (effect.dips or effect.disruptions):
+            yield BriefStatement("fewer-ready-pods", effect_sentence(effect), f"/effects/{index}")

@@ -1,4 +1,13 @@
-"""The statements of `why`: on a pod, on a workload, and on all Pending pods."""
+"""Turns the report of `kschedx why` into statements for an AI agent.
+
+A statement has a code, a text and a proof, which is a JSON Pointer to its evidence in the full
+report. The report may be about one pod, about a workload, or an overview of all Pending pods. Its
+`admission` explains why a workload waits for Kueue.
+
+The first statements follow the "card", which is the short answer that a terminal shows: labelled
+rows, the outlook if nobody acts, fixes, and one "entry" for each further cause. A "fallback" is
+dropped later if an earlier statement has the same code and proof.
+"""
 
 from collections.abc import Hashable, Iterator
 from typing import Final
@@ -34,207 +43,257 @@ from kschedx.output.reports.overview import OverviewRow
 from kschedx.output.reports.why import WhyReport, workload_headline
 
 _MAX_REPORTS: Final = 3
+"""Maximum number of statements for the messages that nearby objects report."""
 _DERIVED: Final = StatementKind.DERIVED
-_OF_FIX: Final = (Label.FIX, Label.RESULT, Label.LASTS, Label.HARM, Label.UNSURE)
-"""The labels of the rows that give a workload's fix in short."""
+_SHORT_FIX_LABELS: Final = (Label.FIX, Label.RESULT, Label.LASTS, Label.HARM, Label.UNSURE)
+"""The labels of the rows in which a card sums up the fix for the workload itself."""
 
 
 def of_why(report: WhyReport) -> Iterator[BriefStatement]:
-    """Yield the parts of the card in their order, and then the further facts."""
+    """Yield the statements for the parts of the card in their order, and then further facts."""
     card = why_card(report)
     pod = _main_pod(report)
-    members = _members(report)
-    yield from _of_rows(report, card, pod)
+    summaries = _summaries(report)
+    yield from _card_row_statements(report, card, pod)
     yield from of_effects(report.effects, serious=True)
-    yield from _of_outlooks(report, pod)
-    yield from _of_fixes(report, pod)
-    yield from _of_entries(report, card, members)
+    yield from _outlook_statements(report, pod)
+    yield from _all_fix_statements(report, pod)
+    yield from _entry_statements(report, card, summaries)
     if report.admission is not None:
         diagnosis = report.admission.diagnosis
         yield from of_diagnosis(diagnosis.code, diagnosis, "/admissions/0/diagnosis")
     if report.shown_workload is not None:
-        yield from _of_workload(report.shown_workload, report)
-    yield from _of_also_reported(report)
-    yield from map(as_fallback, members.values())
-    if report.node is not None:
-        yield from _of_node(report.node)
+        yield from _workload_statements(report.shown_workload, report)
+    yield from _also_reported_statements(report)
+    yield from map(as_fallback, summaries.values())
+    if report.node is not None:  # the user has asked about one node
+        yield from _node_statements(report.node)
     elif pod is not None:
-        yield from of_pod(pod, _proof_of(pod, report))
-    shown = visible_rows(card.rows)
+        yield from of_pod(pod, _pointer_to(pod, report))
+    card_rows = visible_rows(card.rows)
     yield from (
-        row_statement("note", row, "/notes") for row in report.note_rows if row not in shown
+        row_statement("note", row, "/notes") for row in report.note_rows if row not in card_rows
     )
 
 
 def _main_pod(report: WhyReport) -> Explanation | None:
-    """Return the explanation that is given in full: the card's, or else the only one."""
-    is_only = len(report.explanations) == 1
-    return report.featured_explanation or (next(iter(report.shown), None) if is_only else None)
+    """Return the explanation to give in full: that of the card, or else the report's only one.
+
+    Return None if there is neither, as in an overview of several causes.
+    """
+    if report.featured_explanation:
+        return report.featured_explanation
+    if len(report.explanations) == 1:
+        return next(iter(report.shown), None)  # `shown` omits pods that only wait for Kueue
+    return None
 
 
-def _proof_of(explanation: Explanation, report: WhyReport) -> str:
-    index = next(n for n, each in enumerate(report.explanations) if each is explanation)
+def _pointer_to(explanation: Explanation, report: WhyReport) -> str:
+    """Return the JSON Pointer to an explanation of the report."""
+    index = next(index for index, other in enumerate(report.explanations) if other is explanation)
     return f"/explanations/{index}"
 
 
-def _of_rows(report: WhyReport, card: Card, pod: Explanation | None) -> Iterator[BriefStatement]:
-    statements = dict(_row_statements(report, pod))
-    rows = dict.fromkeys(
-        (*(pod.diagnosis.rows if pod and not report.featured_explanation else ()), *card.rows)
-    )
-    has_full_fix = report.pod_count and report.creation_fixes is not None
-    short_fix = [row for row in workload_rows(report) if row.label in _OF_FIX and has_full_fix]
+def _card_row_statements(
+    report: WhyReport, card: Card, pod: Explanation | None
+) -> Iterator[BriefStatement]:
+    """Yield a statement for each row that the short answer shows."""
+    statement_by_row = dict(_rows_with_origins(report, pod))
+    # The card of an overview has no rows on a single pod, so those of the main pod are added.
+    main_pod_rows = pod.diagnosis.rows if pod and not report.featured_explanation else ()
+    rows = dict.fromkeys((*main_pod_rows, *card.rows))
+    # If there are Pending pods, the card only sums up the fix for the workload itself. These rows
+    # are skipped if `_all_fix_statements` gives that fix in full.
+    skipped_rows: list[Row] = []
+    if report.pod_count and report.creation_fixes is not None:
+        skipped_rows = [row for row in workload_rows(report) if row.label in _SHORT_FIX_LABELS]
     for row in visible_rows(rows):
-        if row not in short_fix:
-            yield statements.get(row) or row_statement("note", row, "/explanations")
+        if row not in skipped_rows:
+            yield statement_by_row.get(row) or row_statement("note", row, "/explanations")
 
 
-def _row_statements(report: WhyReport, pod: Explanation | None) -> RowStatements:
-    """Yield the rows that the card may have, each with the code and the proof of its origin."""
+def _rows_with_origins(report: WhyReport, pod: Explanation | None) -> RowStatements:
+    """Yield each row that the card may have, with a statement whose proof is the row's origin.
+
+    A card does not record where its rows come from, so they are built again here from each part of
+    the report. If a row is yielded twice, the later statement is used.
+    """
     yield from ((row, row_statement("note", row, "/notes")) for row in report.note_rows)
-    if (state := report.shown_workload) is not None:
-        code = state.diagnosis.code
+    if (workload := report.shown_workload) is not None:
+        code = workload.diagnosis.code
         proof = "/workload/diagnosis"
         yield from ((row, row_statement(code, row, proof)) for row in workload_rows(report))
-        yield from diagnosis_rows(code, state.diagnosis, proof)
+        yield from diagnosis_rows(code, workload.diagnosis, proof)
     if report.admission is not None:
         diagnosis = report.admission.diagnosis
         yield from diagnosis_rows(diagnosis.code, diagnosis, "/admissions/0/diagnosis")
-        for row in (row for row in diagnosis.rows if row.label is Label.UNSURE):
-            yield row, row_statement("note", row, "/admissions/0/caveats")
+        for row in diagnosis.rows:
+            if row.label is Label.UNSURE:
+                yield row, row_statement("note", row, "/admissions/0/caveats")
     if pod is not None:
-        yield from pod_rows(pod, _proof_of(pod, report))
+        yield from pod_rows(pod, _pointer_to(pod, report))
     for text in report.on_cron_job:
         row = Row(Label.NOTE, text)
         yield row, row_statement("note", row, "/explanations/0")
+    # The Found row is about leftovers: Failed pods that their workloads no longer lack.
     leftovers = [index for index, group in enumerate(report.rejected) if group.leftover]
-    for row in (row for row in other_pod_rows(report) if row.label is Label.FOUND):
-        yield row, row_statement("rejected-leftovers", row, f"/rejected/{leftovers[0]}")
+    for row in other_pod_rows(report):
+        if row.label is Label.FOUND:
+            yield row, row_statement("rejected-leftovers", row, f"/rejected/{leftovers[0]}")
 
 
-def _of_outlooks(report: WhyReport, pod: Explanation | None) -> Iterator[BriefStatement]:
+def _outlook_statements(report: WhyReport, pod: Explanation | None) -> Iterator[BriefStatement]:
+    """Yield the sentences on what happens if nobody acts."""
     if pod is not None:
-        outlook, proof = pod.diagnosis.outlook, f"{_proof_of(pod, report)}/situation"
+        diagnosis = pod.diagnosis
+        proof = f"{_pointer_to(pod, report)}/situation"
     elif report.admission is not None:
-        outlook, proof = report.admission.diagnosis.outlook, "/admissions/0/diagnosis/outlook"
+        diagnosis = report.admission.diagnosis
+        proof = "/admissions/0/diagnosis/outlook"
     elif report.shown_workload is not None:
-        outlook, proof = report.shown_workload.diagnosis.outlook, "/workload/diagnosis/outlook"
+        diagnosis = report.shown_workload.diagnosis
+        proof = "/workload/diagnosis/outlook"
     else:
         return
-    yield from (BriefStatement("waiting", text, proof, kind=_DERIVED) for text in outlook)
+    yield from (BriefStatement("waiting", text, proof, kind=_DERIVED) for text in diagnosis.outlook)
 
 
-def _of_fixes(report: WhyReport, pod: Explanation | None) -> Iterator[BriefStatement]:
-    """Yield the fixes for Kueue's part, for the pod and for the workload, with their commands."""
+def _all_fix_statements(report: WhyReport, pod: Explanation | None) -> Iterator[BriefStatement]:
+    """Yield the fixes for Kueue's admission, for the pod, and for the workload itself."""
     if report.admission is not None and report.admission.fixes is not None:
         yield from fix_statements(WhatToDo(report.admission.fixes), "/admissions/0/fixes")
     if pod is not None and pod.fixes is not None and report.node is None:
         to_do = WhatToDo(pod.fixes, is_needed=not pod.solves_itself)
-        yield from fix_statements(to_do, f"{_proof_of(pod, report)}/fixes")
+        yield from fix_statements(to_do, f"{_pointer_to(pod, report)}/fixes")
     if report.creation_fixes is not None:
         yield from fix_statements(WhatToDo(report.creation_fixes), "/creationFixes")
 
 
-def _of_entries(
-    report: WhyReport, card: Card, members: dict[Hashable, BriefStatement]
+def _entry_statements(
+    report: WhyReport, card: Card, summaries: dict[Hashable, BriefStatement]
 ) -> Iterator[BriefStatement]:
-    """Yield each cause that the card lists, with the code and the proof of its first member."""
+    """Yield the statements for each cause that the card only lists.
+
+    A cause takes its code and its proof from the summary of its first pod or workload.
+    """
     pod = _main_pod(report)
-    first = len(report.overview) - len(card.entries)  # the card has the ones before in full
-    for index, entry in enumerate(card.entries, start=first):
-        row = report.overview[index]
+    # The entries stand for the last causes of the overview. The card explains earlier ones in full.
+    first_index = len(report.overview) - len(card.entries)
+    for index, entry in enumerate(card.entries, start=first_index):
+        cause = report.overview[index]
         proof = f"/overview/{index}"
-        if pod is not None and any(each is pod for each in row.explanations):
-            yield from _would_help(row, proof) if pod.fixes is None else ()
+        if pod is not None and any(explanation is pod for explanation in cause.explanations):
+            # This cause has been given in full already, but perhaps without a fix.
+            if pod.fixes is None:
+                yield from _would_help_statements(cause, proof)
             continue
-        member = members.get(row.owners[0] if row.faulty else row.target)
-        text = ": ".join(filter(None, (entry.key, entry.title, entry.text and row.reason)))
-        statement = replace(member or BriefStatement(row.code, "", proof), text=text)
-        yield replace(statement, target=row.workload_target or row.target)
-        yield from (
-            row_statement("changed", each, proof)
-            for each in entry.rows
-            if each.label is Label.CHANGED
-        )
-        if row.forecast is not None:
-            text = " ".join(
-                (*row.forecast.outlook, f"This concerns {join_few_names(row.workloads)}.")
-            )
-            yield BriefStatement("would-help", text, proof, rows=row.forecast.rows)
-        yield from _would_help(row, proof)
+
+        # `faulty` is set if the cause is about workloads themselves, and not about their pods.
+        summary = summaries.get(cause.owners[0] if cause.faulty else cause.target)
+        reason = cause.reason if entry.text else ""
+        text = ": ".join(filter(None, (entry.key, entry.title, reason)))
+        statement = summary or BriefStatement(cause.code, "", proof)
+        yield replace(statement, text=text, target=cause.workload_target or cause.target)
+        for row in entry.rows:
+            if row.label is Label.CHANGED:
+                yield row_statement("changed", row, proof)
+        if cause.forecast is not None:  # preemption or an autoscaler acts without the user
+            concerns = f"This concerns {join_few_names(cause.workloads)}."
+            text = " ".join((*cause.forecast.outlook, concerns))
+            yield BriefStatement("would-help", text, proof, rows=cause.forecast.rows)
+        yield from _would_help_statements(cause, proof)
 
 
-def _would_help(row: OverviewRow, proof: str) -> Iterator[BriefStatement]:
-    """Yield the fix of an entry. Its commands are left to the full answer."""
-    if row.fix is not None and row.fix is row.shown_fix:
-        text = f"For {row.workloads[0]}, {row.fix.action_as_clause}"
-        yield replace(of_fix("would-help", text, row.fix, f"{proof}/fix"), commands=())
-    elif row.fix_for_all is not None:
-        text = f"For {join_few_names(row.workloads)}, {row.fix_for_all.action_as_clause}"
-        yield replace(of_fix("would-help", text, row.fix_for_all, proof), commands=())
+def _would_help_statements(cause: OverviewRow, proof: str) -> Iterator[BriefStatement]:
+    """Yield the fix for one cause of an overview, if any. Only the full answer has its commands.
+
+    `fix` is for the cause's first workload, and `fix_for_all` helps all of its workloads.
+    """
+    if cause.fix is not None and cause.fix is cause.shown_fix:
+        text = f"For {cause.workloads[0]}, {cause.fix.action_as_clause}"
+        yield replace(of_fix("would-help", text, cause.fix, f"{proof}/fix"), commands=())
+    elif cause.fix_for_all is not None:
+        text = f"For {join_few_names(cause.workloads)}, {cause.fix_for_all.action_as_clause}"
+        yield replace(of_fix("would-help", text, cause.fix_for_all, proof), commands=())
 
 
-def _members(report: WhyReport) -> dict[Hashable, BriefStatement]:
-    """Return a statement for each group of pods and each workload, by its target or its name."""
-    members: dict[Hashable, BriefStatement] = {}
-    main = _main_pod(report)
-    shown = {each.pod.key for each in report.shown}
-    for index, each in enumerate(report.explanations):
-        if report.asked and each.pod.key in shown:
-            text = _pod_names(each) if each is main else f"{each.message}{_others(each)}"
-            members[each.pod.key] = BriefStatement(each.situation, text, f"/explanations/{index}")
-    lists = ("lacking", report.lacking, "pods-missing"), ("stuck", report.stuck, "")
-    for key, states, own_code in lists:
-        for index, state in enumerate(states):
-            code = own_code or state.diagnosis.code
-            name = ObjectName(state.kind, state.namespace, state.name)
-            members[name] = BriefStatement(code, workload_headline(state), f"/{key}/{index}")
-    for index, group in enumerate(report.rejected):
+def _summaries(report: WhyReport) -> dict[Hashable, BriefStatement]:
+    """Return a one-line summary of each group of pods and each workload that has a problem.
+
+    The key is the `ObjectName` of a workload that lacks pods or is stuck. For anything else, it is
+    the target to ask `why` about, such as the "namespace/name" of a group's first pod.
+    """
+    summaries: dict[Hashable, BriefStatement] = {}
+    main_pod = _main_pod(report)
+    shown_keys = {explanation.pod.key for explanation in report.shown}
+    for index, explanation in enumerate(report.explanations):
+        key = explanation.pod.key
+        if report.asked and key in shown_keys:  # `asked` is empty for a question about one pod
+            if explanation is main_pod:
+                text = _name_all_pods(explanation)
+            else:
+                text = f"{explanation.message}{_name_other_pods(explanation)}"
+            summaries[key] = BriefStatement(explanation.situation, text, f"/explanations/{index}")
+    for index, workload in enumerate(report.lacking):
+        name = ObjectName(workload.kind, workload.namespace, workload.name)
+        text = workload_headline(workload)
+        summaries[name] = BriefStatement("pods-missing", text, f"/lacking/{index}")
+    for index, workload in enumerate(report.stuck):
+        name = ObjectName(workload.kind, workload.namespace, workload.name)
+        text = workload_headline(workload)
+        summaries[name] = BriefStatement(workload.diagnosis.code, text, f"/stuck/{index}")
+    for index, group in enumerate(report.rejected):  # Failed pods that a kubelet has rejected
         pods = f"{format_count(len(group.pods), 'Failed pod')} of {join_few_names(group.workloads)}"
         code = "rejected-leftovers" if group.leftover else "rejected-by-kubelet"
         text = f"{pods}: {group.message}"
-        members[group.pods[0]] = BriefStatement(code, text, f"/rejected/{index}")
-    for index, queued in enumerate(report.admissions):
-        if queued is not report.admission:
-            code = queued.diagnosis.code
-            proof = f"/admissions/{index}"
-            text = f"{join_names(queued.workloads)}: {queued.diagnosis.shared_reason}"
-            members[queued.target] = BriefStatement(code, text, proof)
-    return members
+        summaries[group.pods[0]] = BriefStatement(code, text, f"/rejected/{index}")
+    for index, admission in enumerate(report.admissions):
+        if admission is not report.admission:  # that one is explained in full
+            code = admission.diagnosis.code
+            text = f"{join_names(admission.workloads)}: {admission.diagnosis.shared_reason}"
+            summaries[admission.target] = BriefStatement(code, text, f"/admissions/{index}")
+    return summaries
 
 
-def _pod_names(explanation: Explanation) -> str:
+def _name_all_pods(explanation: Explanation) -> str:
     names = [pod.key for pod in explanation.pods]
     return f"This concerns {inflect(len(names), 'pod', 'pods')} {join_names(names)}"
 
 
-def _others(explanation: Explanation) -> str:
+def _name_other_pods(explanation: Explanation) -> str:
+    """Return a space and a sentence that names the pods after the first; empty if there is none."""
     others = join_names([pod.key for pod in explanation.pods[1:]])
-    return others and f" The same kind of cause holds for {others}."
+    return f" The same kind of cause holds for {others}." if others else ""
 
 
-def _of_workload(state: ExplainedWorkload, report: WhyReport) -> Iterator[BriefStatement]:
+def _workload_statements(
+    workload: ExplainedWorkload, report: WhyReport
+) -> Iterator[BriefStatement]:
     """Yield the diagnosis of the workload, unless it only says that pods are Pending."""
     if report.pod_count and not any(workload_rows(report)):
         return
-    if state.missing or state.not_created:
-        lacks = f"It lacks {format_count(state.missing, 'pod')}"
-        text = lacks if state.missing else state.not_created[0].message
+    if workload.missing or workload.not_created:
+        if workload.missing:
+            text = f"It lacks {format_count(workload.missing, 'pod')}"
+        else:
+            text = workload.not_created[0].message
         yield BriefStatement("pods-missing", text, "/workload", kind=_DERIVED)
-    yield from of_diagnosis(state.diagnosis.code, state.diagnosis, "/workload/diagnosis")
+    yield from of_diagnosis(workload.diagnosis.code, workload.diagnosis, "/workload/diagnosis")
 
 
-def _of_also_reported(report: WhyReport) -> Iterator[BriefStatement]:
-    also = report.also_reported
-    for index, each in enumerate(also.items[:_MAX_REPORTS]):
+def _also_reported_statements(report: WhyReport) -> Iterator[BriefStatement]:
+    """Yield the first messages that nearby objects report, and a count of the others."""
+    also_reported = report.also_reported
+    for index, item in enumerate(also_reported.items[:_MAX_REPORTS]):
         proof = f"/alsoReported/items/{index}"
-        yield BriefStatement("also-reported", each.text, proof, source=each.source)
-    if rest := len(also.items[_MAX_REPORTS:]) + len(also.earlier):
-        text = f"The proof has {format_count(rest, 'further report')}."
+        yield BriefStatement("also-reported", item.text, proof, source=item.source)
+    if omitted := len(also_reported.items[_MAX_REPORTS:]) + len(also_reported.earlier):
+        text = f"The proof has {format_count(omitted, 'further report')}."
         yield BriefStatement("more-reported", text, "/alsoReported")
 
 
-def _of_node(node: PodOnNode) -> Iterator[BriefStatement]:
+def _node_statements(node: PodOnNode) -> Iterator[BriefStatement]:
+    """Yield the result for the one node that the user has named, with each cause on it."""
     yield BriefStatement("one-node", node.message, "/node")
     for index, rule in enumerate(node.rules):
         for cause in rule.causes:

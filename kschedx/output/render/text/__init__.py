@@ -1,1 +1,5 @@
-"""Renders reports as text for the terminal, with one module for each report."""
+"""Renders reports as text for the terminal, with one module for each report.
+
+Begin with `card.py`, which lays out the short answer that most commands print. `page.py` has the
+buffer that wraps and colours the text.
+"""

@@ -1,4 +1,12 @@
-"""Lays out a card for the terminal."""
+"""Lays out a card for the terminal.
+
+A card is an answer as people read it: a verdict, labelled rows such as "Needs  2 cpu", and numbered
+fixes, each with rows of its own. A part with `is_detail` is shown only with --details. Without that
+option, a card should fit one screen, so the later fixes of a long card are shortened.
+
+The `write_` functions add to a `Page`, which wraps and colours the text. A style such as "quiet" is
+the name of a colour in the page's theme.
+"""
 
 import shlex
 import string
@@ -8,7 +16,7 @@ from typing import Final
 from kschedx.advice.commands.run_rows import is_one_line
 from kschedx.advice.fix import Fix
 from kschedx.base.record import replace
-from kschedx.diagnosis.rows.effects import HEADINGS, EffectTable
+from kschedx.diagnosis.rows.effects import HEADINGS, EffectLine, EffectTable
 from kschedx.diagnosis.rows.row import Label, Row, Usage
 from kschedx.model.cluster.printed_commands import with_source
 from kschedx.output.render.text.page import PIPE_WIDTH, Page, Style
@@ -16,17 +24,19 @@ from kschedx.output.reports.cards.card import Card, CardEntry, Moment, NextQuest
 from kschedx.output.reports.settled import Settled
 
 _MAX_LINES: Final = 36
-"""The height of a short answer at PIPE_WIDTH. Later fixes give up their long commands for it."""
+"""The height that a card should not exceed. The later fixes of a taller card are shortened."""
 _SCREEN_LINES: Final = 40
-"""A card that is still taller leaves notes and its timeline to --details. Harms matter more."""
-_BRIEF: Final = (Label.RESULT, Label.LASTS, Label.HARM, Label.UNSURE)
-"""The rows that a shortened fix keeps."""
+"""A card that is still taller than this also loses the notes of those fixes, then its timeline."""
+_SHORTENED_FIX_LABELS: Final = (Label.RESULT, Label.LASTS, Label.HARM, Label.UNSURE)
+"""The labels of the rows that a shortened fix always keeps."""
 _BAR_WIDTH: Final = 20
 _DIFF_STYLES: Final = {"+": "added", "-": "removed"}
 _LABEL_STYLES: Final = {Label.HARM: "waits", Label.UNSURE: "waits"}
-_SELECTING: Final = ("-n", "--namespace", "-l", "--selector")
-"""The options that select several objects. A question about one of them omits these."""
-_ALL: Final = ("-A", "--all-namespaces", "--all")
+"""The labels that are highlighted. "waits" is the style of warnings."""
+_SELECTOR_OPTIONS: Final = ("-n", "--namespace", "-l", "--selector")
+"""The options with a value that select several objects. A command for one object omits them."""
+_SELECT_ALL_FLAGS: Final = ("-A", "--all-namespaces", "--all")
+"""The flags that select all objects. A command for one object omits them too."""
 
 
 def render_card(card: Card, style: Style, write_more: Callable[[Page], None] | None = None) -> str:
@@ -43,7 +53,10 @@ def render_card(card: Card, style: Style, write_more: Callable[[Page], None] | N
 
 
 def render_beginning(card: Card, settled: Settled, style: Style) -> str:
-    """Render the first lines of `render_card`, up to the part that is settled."""
+    """Render the first lines of `render_card`, to show them while the search for fixes goes on.
+
+    `settled` is the last part of the card that will no longer change.
+    """
     rows = card.rows if settled >= Settled.ROWS else ()
     outlook = card.outlook if settled >= Settled.OUTLOOK else ""
     table = card.table if settled >= Settled.ROWS else EffectTable()
@@ -55,15 +68,21 @@ def render_beginning(card: Card, settled: Settled, style: Style) -> str:
 
 
 def within_one_screen(card: Card, style: Style) -> Card:
-    """Shorten the last fixes of a long card, then drop its timeline. The width plays no part."""
-    if (to_do := card.what_to_do) is None or to_do.fixes.shows_all:
+    """Return the card, shortened step by step until it fits one screen or nothing more can go.
+
+    The height is measured at a fixed width, so that the content does not depend on the window.
+    """
+    to_do = card.what_to_do
+    if to_do is None or to_do.fixes.shows_all:
         return card
-    for in_full in range(len(list(to_do.shown(details=False))) - 1, 0, -1):
+    # Shorten the fixes one by one, beginning with the last. The first is always shown in full.
+    fix_count = len(list(to_do.shown(details=False)))
+    for full_fix_count in range(fix_count - 1, 0, -1):
         if _height(card, style) <= _MAX_LINES:
             return card
-        to_do = replace(to_do, in_full=in_full)
+        to_do = replace(to_do, in_full=full_fix_count)
         card = replace(card, what_to_do=to_do)
-    if to_do.in_full and _height(card, style) > _SCREEN_LINES:
+    if to_do.in_full and _height(card, style) > _SCREEN_LINES:  # 0 means that none is shortened
         card = replace(card, what_to_do=replace(to_do, keeps_notes=False))
     if card.timeline and _height(card, style) > _SCREEN_LINES:
         return replace(card, timeline=())
@@ -85,10 +104,11 @@ def write_card(page: Page, card: Card) -> None:
 
 def write_below_verdict(page: Page, card: Card) -> None:
     """Write all that stands between the verdict of a card and its footer."""
-    if rows := _visible(card.rows, page):
+    if rows := _visible_rows(card.rows, page):
         page.gap()
         write_card_rows(page, rows, indent=2)
     _write_table(page, card.table)
+    # Entries with a heading are a side matter, and follow the fixes instead.
     if card.entries and not card.entries_heading:
         page.gap()
         _write_entries(page, card.entries, card.more_entries)
@@ -108,97 +128,122 @@ def write_below_verdict(page: Page, card: Card) -> None:
         _write_entries(page, card.entries, card.more_entries)
 
 
-def _visible(rows: Iterable[Row], page: Page) -> list[Row]:
+def _visible_rows(rows: Iterable[Row], page: Page) -> list[Row]:
     return [row for row in rows if page.style.details or not row.is_detail]
 
 
 def write_card_rows(page: Page, rows: Sequence[Row], *, indent: int, width: int = 0) -> None:
-    """Write aligned rows. Neighbours with the same label share it. `width` is that of a label."""
-    rows = _visible(rows, page)
-    width = max([width, *(len(row.label) for row in rows)]) + 2
-    previous = None
+    """Write rows with their labels in one column. Consecutive rows with one label share it.
+
+    `width` is the minimum width of a label, with which several lists of rows can be aligned.
+    """
+    rows = _visible_rows(rows, page)
+    label_width = max([width, *(len(row.label) for row in rows)]) + 2
+    previous_label = None
     for row in rows:
-        label = "" if row.label is previous else row.label.value
-        previous = row.label
-        text = f"{_bar(row.usage)} {row.text}" if row.usage else row.text
-        wrapped = [(line, "") for line in page.wrapped(text, indent=indent + width)]
-        for line, style in (*wrapped, *(_verbatim(line, row, page) for line in row.lines)):
-            label_style = _LABEL_STYLES.get(row.label, "name")
-            page.write_parts((f"{label:<{width}}", label_style), (line, style), indent=indent)
-            label = ""
+        label = "" if row.label is previous_label else row.label.value
+        previous_label = row.label
+        label_style = _LABEL_STYLES.get(row.label, "name")
+        text = f"{_usage_bar(row.usage)} {row.text}" if row.usage else row.text
+        styled_lines = [(line, "") for line in page.wrapped(text, indent=indent + label_width)]
+        styled_lines += [_styled_verbatim_line(line, row, page) for line in row.lines]
+        for styled_line in styled_lines:
+            page.write_parts((f"{label:<{label_width}}", label_style), styled_line, indent=indent)
+            label = ""  # only the first line of a row has the label
 
 
-def _verbatim(line: str, row: Row, page: Page) -> tuple[str, str]:
-    """Return a line of a command or a diff, and its style."""
+def _styled_verbatim_line(line: str, row: Row, page: Page) -> tuple[str, str]:
+    """Return a line of a row's diff or commands, which is never wrapped, and its style.
+
+    A suggested kschedx command gets this run's options for the cluster, such as -f or --context.
+    """
     if row.label is Label.IN_GIT:
         return line, _DIFF_STYLES.get(line[:1], "")
     return with_source(line, page.style.arguments), ""
 
 
-def _bar(usage: Usage) -> str:
+def _usage_bar(usage: Usage) -> str:
+    """Draw a bar that shows how much of a node's resource is requested."""
     free = _BAR_WIDTH * max(0, usage.total - usage.used) // max(1, usage.total)
     return f"{'█' * (_BAR_WIDTH - free)}{'░' * free}"
 
 
 def _write_table(page: Page, table: EffectTable) -> None:
-    """Write the effects in columns. A name or a note that does not fit gets a line of its own."""
+    """Write the table of each workload's Ready pods: now, at their lowest, and at the end."""
     lines = [line for line in table.lines if page.style.details or not line.is_detail]
     if not lines:
         return
-    widths = [
-        max(map(len, column)) for column in zip(HEADINGS, *(e.cells for e in lines), strict=True)
-    ]
-
-    if 2 + sum(widths) + 2 * len(widths[1:]) > page.style.width:
-        widths[0] = len(HEADINGS[0])
-
-    def aligned(cells: Sequence[str]) -> str:
-        return "  ".join(cell.ljust(width) for cell, width in zip(cells, widths, strict=True))
+    columns = zip(HEADINGS, *(line.cells for line in lines), strict=True)
+    widths = [max(map(len, column)) for column in columns]
+    # The indent and each gap between two columns take 2 characters.
+    if sum(widths) + 2 * len(widths) > page.style.width:
+        widths[0] = len(HEADINGS[0])  # a longer name then gets a line of its own
 
     page.gap()
-    page.write_parts((aligned(HEADINGS).rstrip(), "quiet"), indent=2)
+    page.write_parts((_join_cells(HEADINGS, widths).rstrip(), "quiet"), indent=2)
+    # The notes follow the last column, and may begin below its long heading.
     widths[-1] = max(len(line.cells[-1]) for line in lines) + 2
     for line in lines:
-        name, *numbers = line.cells
-        style = "waits" if line.is_serious else ""
-        if len(name) > widths[0]:
-            page.write_parts((name, style), indent=2)
-        figures = aligned((name if len(name) <= widths[0] else "", *numbers))
-        fits = 2 + len(figures) + 2 + len(line.note) <= page.style.width
-        if line.note and fits:
-            page.write_parts((figures, style), (f"  {line.note}", ""), indent=2)
-        else:
-            page.write_parts((figures.rstrip(), style), indent=2)
-            page.prose(line.note, indent=4)
-    for sentence in () if page.style.details else table.rest:
-        page.prose(sentence, indent=2)
+        _write_table_line(page, line, widths)
+    if not page.style.details:
+        for sentence in table.rest:  # these sum up the workloads that only --details lists
+            page.prose(sentence, indent=2)
+
+
+def _write_table_line(page: Page, line: EffectLine, widths: Sequence[int]) -> None:
+    """Write one workload's numbers. A name or a note that does not fit gets a line of its own."""
+    name, *numbers = line.cells
+    style = "waits" if line.is_serious else ""
+    if len(name) > widths[0]:
+        page.write_parts((name, style), indent=2)
+        name = ""
+    text = _join_cells((name, *numbers), widths)
+    note_fits = 2 + len(text) + 2 + len(line.note) <= page.style.width
+    if line.note and note_fits:
+        page.write_parts((text, style), (f"  {line.note}", ""), indent=2)
+    else:
+        page.write_parts((text.rstrip(), style), indent=2)
+        page.prose(line.note, indent=4)
+
+
+def _join_cells(cells: Sequence[str], widths: Sequence[int]) -> str:
+    return "  ".join(cell.ljust(width) for cell, width in zip(cells, widths, strict=True))
 
 
 def _write_entries(page: Page, entries: Sequence[CardEntry], more: str) -> None:
+    """Write a card's list of causes, workloads or queues.
+
+    `more` is a text such as "and 3 more reasons", or is empty.
+    """
     shown = [entry for entry in entries if page.style.details or not entry.is_detail]
-    keys = _aligned([entry.key for entry in shown])
-    was_tall = False
-    for place, (key, entry) in enumerate(zip(keys, shown, strict=True)):
-        is_tall = bool(entry.text or _visible(entry.rows, page))
-        if place and (was_tall or is_tall):
+    keys = _align_keys([entry.key for entry in shown])
+    # An entry is "tall" if it has more than its title. Empty lines set it off from its neighbours.
+    previous_is_tall = False
+    for index, (key, entry) in enumerate(zip(keys, shown, strict=True)):
+        is_tall = bool(entry.text or _visible_rows(entry.rows, page))
+        if index > 0 and (previous_is_tall or is_tall):
             page.gap()
-        was_tall = is_tall
+        previous_is_tall = is_tall
         page.prose(entry.title, indent=2, prefix=f"{key}  ")
         page.prose(entry.text, indent=len(key) + 4)
         write_card_rows(page, entry.rows, indent=len(key) + 4)
-    if more and not (page.style.details and any(entry.is_detail for entry in entries)):
-        if was_tall:
+    details_replace_more = page.style.details and any(entry.is_detail for entry in entries)
+    if more and not details_replace_more:
+        if previous_is_tall:
             page.gap()
         page.prose(more, indent=2)
 
 
-def _aligned(keys: Sequence[str]) -> list[str]:
-    """Pad keys to one width. The numbers that begin them end in one column."""
-    digits = [len(key) - len(key.lstrip(string.digits)) for key in keys]
-    padded = [
-        " " * (max(digits) - n) + key if n else key for key, n in zip(keys, digits, strict=True)
-    ]
-    return [key.ljust(max(map(len, padded))) for key in padded]
+def _align_keys(keys: Sequence[str]) -> list[str]:
+    """Pad keys such as "30 pods" and "4 pods" to one width, with their numbers right-aligned."""
+    digit_counts = [len(key) - len(key.lstrip(string.digits)) for key in keys]
+    max_digits = max(digit_counts, default=0)
+    padded_keys = []
+    for key, digit_count in zip(keys, digit_counts, strict=True):
+        padding = max_digits - digit_count if digit_count else 0
+        padded_keys.append(" " * padding + key)
+    width = max(map(len, padded_keys), default=0)
+    return [key.ljust(width) for key in padded_keys]
 
 
 def _write_timeline(page: Page, timeline: Sequence[Moment]) -> None:
@@ -213,22 +258,22 @@ def write_what_to_do(page: Page, to_do: WhatToDo) -> None:
     fixes = to_do.fixes
     details = page.style.details
     shown = list(to_do.shown(details=details))
-    rows = _rows_of_each(shown, to_do, page)
-    width = max((len(row.label) for each in rows for row in each), default=0)
+    rows_by_fix = _rows_by_fix(shown, to_do, page)
+    label_width = max((len(row.label) for rows in rows_by_fix for row in rows), default=0)
     if shown:
         page.heading(to_do.heading)
-    elif to_do.is_needed:
+    elif to_do.is_needed:  # no fix is known, and the problem does not end by itself
         page.gap()
         page.prose(fixes.why_none)
         write_card_rows(page, fixes.check, indent=2)
-    for place, (number, fix) in enumerate(shown):
-        if place:
+    for index, (number, fix) in enumerate(shown):
+        if index:
             page.gap()
         prefix = f"{number}. "
-        page.prose(fix.action_after_others if place else fix.action, indent=2, prefix=prefix)
-        write_card_rows(page, rows[place], indent=2 + len(prefix), width=width)
+        page.prose(fix.action_after_others if index else fix.action, indent=2, prefix=prefix)
+        write_card_rows(page, rows_by_fix[index], indent=2 + len(prefix), width=label_width)
     warnings = fixes.all_warnings if details else fixes.warnings[:1]
-    if fixes.why_no_way_back:
+    if fixes.why_no_way_back:  # undoing the change that caused the problem no longer helps
         warnings = [fixes.why_no_way_back, *warnings]
     if warnings:
         page.gap()
@@ -239,6 +284,7 @@ def write_what_to_do(page: Page, to_do: WhatToDo) -> None:
 
 
 def _write_left_out(page: Page, to_do: WhatToDo) -> None:
+    """Write for --details why some fixes are not in the short answer, or were not found."""
     if sentences := list(to_do.left_out()):
         page.heading("Not on the card")
     for sentence in sentences:
@@ -248,43 +294,69 @@ def _write_left_out(page: Page, to_do: WhatToDo) -> None:
         page.prose(to_do.fixes.why_no_moves, style="quiet")
 
 
-def _rows_of_each(shown: Sequence[tuple[int, Fix]], to_do: WhatToDo, page: Page) -> list[list[Row]]:
-    rows: list[list[Row]] = []
-    for place, (number, fix) in enumerate(shown):
-        is_brief = 0 < to_do.in_full <= place
-        brief = _with_command(fix, [row for each in rows for row in each])
-        note_count = sum(row.label in (Label.NOTE, Label.IN_GIT) for row in brief)
-        # A command is never shown without its notes.
-        if is_brief and is_one_line(fix.rows) and (to_do.keeps_notes or note_count <= 1):
-            rows.append(brief)
+def _rows_by_fix(shown: Sequence[tuple[int, Fix]], to_do: WhatToDo, page: Page) -> list[list[Row]]:
+    """Return the rows to write for each of the numbered fixes in `shown`.
+
+    A shortened fix keeps its command only if that has a single line.
+    """
+    rows_by_fix: list[list[Row]] = []
+    for index, (number, fix) in enumerate(shown):
+        is_shortened = 0 < to_do.in_full <= index  # if `in_full` is 0, no fix is shortened
+        rows_above = [row for rows in rows_by_fix for row in rows]
+        short_rows = _shortened_rows_with_command(fix, rows_above)
+        note_count = sum(row.label in (Label.NOTE, Label.IN_GIT) for row in short_rows)
+        # A command is never shown without its notes. If there is no room for them, it goes too.
+        has_room_for_notes = to_do.keeps_notes or note_count <= 1
+        if is_shortened and is_one_line(fix.rows) and has_room_for_notes:
+            rows_by_fix.append(short_rows)
         else:
             option = f"--fix {number}" if to_do.has_scripts else "--details"
-            rows.append(_rows_of(fix, option, page, is_brief=is_brief))
+            rows_by_fix.append(_fix_rows(fix, option, page, is_shortened=is_shortened))
+    return rows_by_fix
+
+
+def _shortened_rows_with_command(fix: Fix, rows_above: Sequence[Row]) -> list[Row]:
+    """Return the rows of a shortened fix that keeps its command.
+
+    A note is left out if an earlier fix has it too, that is, if it is among `rows_above`.
+    """
+    has_harm_row = any(row.label is Label.HARM for row in fix.rows)
+    has_only_commands = all(step.command for step in fix.steps)
+    repeatable_labels = (*_SHORTENED_FIX_LABELS, Label.RUN, Label.WAIT, Label.CHECK)
+    rows = []
+    for row in fix.rows:
+        is_diff = row.label is Label.IN_GIT and row.lines
+        # The Harm row already shows whom the fix concerns.
+        is_needless_ask = row.label is Label.ASK and has_harm_row
+        # Without a manual step, nothing is left to do after the wait.
+        is_needless_wait = row.label is Label.WAIT and has_only_commands
+        if row.is_detail or is_diff or is_needless_ask or is_needless_wait:
+            continue
+        if row.label in repeatable_labels or row not in rows_above:
+            rows.append(row)
     return rows
 
 
-def _with_command(fix: Fix, above: Sequence[Row]) -> list[Row]:
-    """Return a shortened fix with its command, and the caveats that no fix above it has."""
-    always = *_BRIEF, Label.RUN, Label.WAIT, Label.CHECK
-    spare = [row for row in fix.rows if row.label is Label.IN_GIT and row.lines]
-    if any(row.label is Label.HARM for row in fix.rows):  # that shows whom it concerns
-        spare += (row for row in fix.rows if row.label is Label.ASK)
-    if all(step.command for step in fix.steps):  # nothing is left to do after the wait
-        spare += (row for row in fix.rows if row.label is Label.WAIT)
-    rows = (row for row in fix.rows if not (row.is_detail or row in spare))
-    return [row for row in rows if row.label in always or row not in above]
+def _fix_rows(fix: Fix, option: str, page: Page, *, is_shortened: bool) -> list[Row]:
+    """Return the rows of a fix in full, or shortened and without any command or diff.
 
-
-def _rows_of(fix: Fix, option: str, page: Page, *, is_brief: bool) -> list[Row]:
-    """Return the rows to show of a fix, and the `option` for its commands if they are left out."""
-    rows = [row for row in _visible(fix.rows, page) if row.label in _BRIEF or not is_brief]
+    If commands or a diff are left out, a last row says how to get them. `option` is the option that
+    prints the commands, such as "--fix 2".
+    """
+    rows = _visible_rows(fix.rows, page)
+    if is_shortened:
+        rows = [row for row in rows if row.label in _SHORTENED_FIX_LABELS]
     if fix.commands and all(row.label is not Label.RUN for row in rows):
         rows.append(Row(Label.RUN, f"for the commands, add {option}"))
-    elif is_brief and (fix.diffs or any(r.lines for r in fix.rows if r.label is Label.IN_GIT)):
+    elif is_shortened and _has_diff(fix):
         rows.append(Row(Label.IN_GIT, "for the change, add --details"))
-    elif is_brief and fix.confirm_commands:
+    elif is_shortened and fix.confirm_commands:
         rows.append(Row(Label.CHECK, "for the command, add --details"))
     return rows
+
+
+def _has_diff(fix: Fix) -> bool:
+    return bool(fix.diffs) or any(row.lines for row in fix.rows if row.label is Label.IN_GIT)
 
 
 def _write_footer(page: Page, card: Card) -> None:
@@ -295,45 +367,59 @@ def _write_footer(page: Page, card: Card) -> None:
 
 
 def write_footer(page: Page, basis: Sequence[str] = ()) -> None:
-    """Write the dim last line: what was read, and --details or else the `basis` of the answer."""
-    more = basis if page.style.details else ("More: --details",)
-    page.prose(" ".join(filter(None, (source_sentence(page), *more))), style="quiet")
+    """Write the dim last line, which names the input and points to --details.
+
+    With --details, the `basis` replaces that pointer. It has sentences on versions and on limits.
+    """
+    sentences = basis if page.style.details else ("More: --details",)
+    page.prose(" ".join(filter(None, (source_sentence(page), *sentences))), style="quiet")
 
 
 def write_source(page: Page) -> None:
-    """Write the footer of an answer that is no card: what was read."""
+    """Write the footer of an answer that has no card. It only names the input."""
     if page.style.source:
         page.gap()
         page.prose(source_sentence(page), style="quiet")
 
 
 def source_sentence(page: Page) -> str:
-    """Return the sentence that says what was read; empty if nothing was."""
+    """Return a sentence such as "Read from cluster.json."; empty if the input has no name."""
     return f"Read from {page.style.source}." if page.style.source else ""
 
 
 def _write_next_question(page: Page, question: NextQuestion) -> None:
-    if options := _options_for(question, page.style):
+    """Suggest the command for the full answer on one object, or else only name the object."""
+    if options := _follow_up_arguments(question, page.style):
         command = shlex.join(("kschedx", question.command, *options))
         page.write_unwrapped(f"{question.introduction}: {command}", indent=0)
     else:
         page.prose(f"{question.introduction}: ask about {question.target}.")
 
 
-def _options_for(question: NextQuestion, style: Style) -> tuple[str, ...]:
-    """Return this run's arguments with the question's target; empty if they cannot be repeated."""
-    if not style.arguments or question.target.startswith("-"):  # no option can follow a "--"
+def _follow_up_arguments(question: NextQuestion, style: Style) -> tuple[str, ...]:
+    """Return the arguments for a follow-up command: its target, and the options of this run.
+
+    The old target and the options that select objects are dropped. The result is empty if this
+    run's arguments cannot be repeated, for example because they contain a token.
+    """
+    # A target that begins with "-" would have to follow a "--", and no option can come after that.
+    if not style.arguments or question.target.startswith("-"):
         return ()
-    arguments = list(style.arguments[1:])
-    kind_and_name = style.target.split("/", 1)  # as kubectl takes them
-    for place in range(len(arguments)):
-        if kind_and_name[1:] and arguments[place : place + 2] == kind_and_name:
-            del arguments[place : place + 2]
+    arguments = list(style.arguments[1:])  # the first is the subcommand
+    # As in kubectl, the target "deploy/web" may have been typed as the two words "deploy web".
+    kind_and_name = style.target.split("/", 1)
+    if len(kind_and_name) > 1:
+        for index in range(len(arguments)):
+            if arguments[index : index + 2] == kind_and_name:
+                del arguments[index : index + 2]
     words = iter(arguments)
     options = []
     for word in words:
-        if word in _SELECTING:
-            next(words, None)
-        elif word not in (*_ALL, style.target) and not word.startswith(_SELECTING):
+        if word in _SELECTOR_OPTIONS:
+            next(words, None)  # skip the option's value too
+            continue
+        # The value may also be attached, as in --namespace=prod or -nprod.
+        selects_objects = word in _SELECT_ALL_FLAGS or word.startswith(_SELECTOR_OPTIONS)
+        if not selects_objects and word != style.target:
             options.append(word)
     return question.target, *options
