@@ -1,4 +1,7 @@
-"""The entry point of `kschedx` and of `python -m kschedx`."""
+"""The entry point of `kschedx` and of `python -m kschedx`.
+
+The command line is imported only inside `main`, so that `kschedx --version` starts fast.
+"""
 
 import os
 import sys
@@ -10,12 +13,15 @@ from kschedx import __version__
 def main() -> None:
     """Run the command line. A lone `--version` is answered without loading typer."""
     if sys.argv[1:] == ["--version"]:
-        with suppress(OSError):  # the usual way reports it
+        # If the write fails, go on to the full command line, which reports the error.
+        with suppress(OSError):
             os.write(1, f"kschedx {__version__}\n".encode())
             return
     from kschedx.cli import garbage_collection
 
-    garbage_collection.pause_until_read()  # before the imports, which make many objects too
+    # Reading a cluster creates many objects but no garbage, so collecting would only waste time.
+    # The pause begins before the next import, because importing creates many objects too.
+    garbage_collection.pause_until_read()
     from kschedx.cli.main import run_and_exit
 
     run_and_exit()

@@ -41,8 +41,9 @@ from kschedx.model.cluster.accounting import resize_may_evict
 from kschedx.model.cluster.pod_workload import top_workload
 from kschedx.model.cluster.references import PodReference
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.output.reports.explanation import explain
-from kschedx.output.reports.preempt import PreemptReport, dry_run_report
+from kschedx.output.reports.explanation_stages import explain
+from kschedx.output.reports.preempt import PreemptReport
+from kschedx.output.reports.preempt_dry_run import dry_run_report
 from kschedx.output.reports.settled import OnSettled, Settled, ignore_unfinished
 from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.engine.causes.room import InsufficientResource

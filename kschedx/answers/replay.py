@@ -38,7 +38,8 @@ from kschedx.model.cluster.needs import Need
 from kschedx.model.cluster.owners import owners_of
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.output.reports.explanation import Explanation, explain
+from kschedx.output.reports.explanation import Explanation
+from kschedx.output.reports.explanation_stages import explain
 from kschedx.replay.autoscalers.autoscaler import AutoscalerSettings
 from kschedx.replay.autoscalers.factory import Autoscaling, autoscaling_of
 from kschedx.replay.engine.attempt import Attempt

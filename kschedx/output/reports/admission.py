@@ -1,4 +1,9 @@
-"""The explanation of why a workload waits for Kueue, in the form that reports show."""
+"""The part of a report that explains why a job waits for Kueue.
+
+"Admission" is Kueue's decision that a job gets quota and may start. A "Workload" with a capital W
+is Kueue's object for such a job, and a "workload" is its owner, such as "Job ml/train". The fields
+and `@published` properties appear in JSON, except for the `Hidden` fields.
+"""
 
 from kschedx.advice.fix import Fixes
 from kschedx.base.published import Hidden, published
@@ -19,7 +24,7 @@ class QuotaHolder(Record):
     cluster_queue: str
     priority: int
     owner: Hidden[Owner]
-    """The owner that `name` names."""
+    """The owner of the Workload, of which `name` is the text form."""
 
 
 class AdmissionExplanation(Record):
@@ -36,11 +41,11 @@ class AdmissionExplanation(Record):
     target: Hidden[str]
     """The name to pass to `kschedx why` for a full explanation."""
     owners: Hidden[tuple[Owner, ...]] = ()
-    """The owners that `workloads` names."""
+    """The owners of the Workloads, of which `workloads` is the text form."""
     subject: Hidden[str] = ""
-    """The subject of the headline, such as "a pod of Job ml/a"; empty for the first workload."""
+    """The subject of `message`, such as "a pod of Job ml/a"; if empty, it is `workloads[0]`."""
     reason_continues_state: Hidden[bool] = False
-    """Whether the headline has no colon between the state and the reason."""
+    """Whether `message` joins the state and the reason without a colon."""
     finding: bool = True
     """Whether something blocks the workload."""
     workload: str = ""
@@ -48,17 +53,18 @@ class AdmissionExplanation(Record):
     local_queue: str = ""
     cluster_queue: str = ""
     has_quota: bool = False
-    """Whether Kueue has reserved quota for it."""
+    """Whether Kueue has reserved quota for the workload."""
     place: int | None = None
-    """Its place in the line of the ClusterQueue, counted from 1; null if it is not in line."""
+    """The workload's position in the ClusterQueue, counted from 1; null if it is not in line."""
     holders: tuple[QuotaHolder, ...] = ()
-    """The workloads that hold the quota which it lacks: the 20 largest at most."""
+    """The workloads that hold the quota which this workload lacks: the 20 largest at most."""
     evicts: tuple[QuotaHolder, ...] = ()
-    """The workloads that Kueue evicts for it."""
+    """The workloads that Kueue evicts to make room for this workload."""
     fits_nodes: bool | None = None
-    """Whether all its pods fit the nodes with the selectors and tolerations of their flavors.
+    """Whether all pods fit the nodes, with the selectors and tolerations of their flavors.
 
-    Pods that have to leave before it gets quota count as gone. Null if this was not checked.
+    Pods that have to leave before the workload gets quota count as gone. Null if this was not
+    checked.
     """
     nodes_replayed: Hidden[bool] = False
     """Whether the scheduler was replayed, for the workload or for its fixes."""
@@ -67,7 +73,7 @@ class AdmissionExplanation(Record):
     recorded_message: str = ""
     """The message of the Workload's condition QuotaReserved, which may be outdated."""
     fixes: Fixes | None = None
-    """The changes that would let it start; null if no search for fixes was made."""
+    """The changes that would let the workload start; null if no search for fixes was made."""
 
     @published
     def message(self) -> str:
@@ -85,12 +91,15 @@ class AdmissionExplanation(Record):
 
     @property
     def details(self) -> tuple[tuple[str, str], ...]:
-        """Paragraphs with the names of Kueue's objects and with its messages."""
-        rows = (
+        """The (heading, text) pairs that --details adds: Kueue's objects and its own message."""
+        paragraphs = (
             ("Workload", self.workload),
             ("LocalQueue", self.local_queue),
             ("ClusterQueue", self.cluster_queue),
-            *(("Holders", f"{each.name} (priority {each.priority})") for each in self.holders),
+            *(
+                ("Holders", f"{holder.name} (priority {holder.priority})")
+                for holder in self.holders
+            ),
             ("Recorded", self.recorded_message),
         )
-        return tuple(row for row in rows if row[1])
+        return tuple((heading, text) for heading, text in paragraphs if text)

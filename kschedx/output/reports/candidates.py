@@ -1,4 +1,9 @@
-"""The nodes on which preemption would make room, and those that the scheduler may choose."""
+"""The candidate nodes in the report of `kschedx preempt`.
+
+A candidate is a node on which the pod would fit after pods of lower priority, the victims, were
+evicted. In a large cluster, the real scheduler compares only some of the candidates, starting at a
+random node. So this module also works out which nodes it may end up choosing.
+"""
 
 from collections.abc import Sequence
 from typing import Final, Self
@@ -44,9 +49,14 @@ class RankedCandidate(Record):
 
     @classmethod
     def of(cls, candidate: PreemptionCandidate, *, chosen: bool) -> Self:
+        """Build the report's entry from the result of the scheduler's dry run on one node."""
         victims = candidate.victims
-        highest = max((victim.priority for victim in victims), default=0)
-        starts = [v.pod.status.start_time for v in victims if v.priority == highest]
+        highest_priority = max((victim.priority for victim in victims), default=0)
+        start_times = [
+            victim.pod.status.start_time
+            for victim in victims
+            if victim.priority == highest_priority
+        ]
         return cls(
             node=candidate.node,
             chosen=chosen,
@@ -54,9 +64,9 @@ class RankedCandidate(Record):
             spared=tuple(PodReference.of(pod.pod) for pod in candidate.spared),
             equals=tuple(PodReference.of(pod.pod) for pod in candidate.equivalent_pods),
             violations=candidate.violations,
-            highest_priority=highest,
+            highest_priority=highest_priority,
             priority_sum=sum(victim.priority + _PRIORITY_OFFSET for victim in victims),
-            started=min((start for start in starts if start), default=""),
+            started=min((start for start in start_times if start), default=""),
             rank=candidate.rank,
         )
 
@@ -64,7 +74,7 @@ class RankedCandidate(Record):
 class Shortlist(Record):
     """The limit on how many candidate nodes the real scheduler compares for preemption.
 
-    It stops searching once it has found that many.
+    The scheduler stops searching once it has found that many.
     """
 
     size: int
@@ -80,19 +90,20 @@ def may_nominate(
 ) -> tuple[str, ...]:
     """Return the nodes that the scheduler may nominate, depending on where its search starts.
 
-    The scheduler starts at a random node in `potential` and collects `size` candidates. If all of
-    them violate a disruption budget, it continues until it finds one that does not. It then
-    nominates the best candidate collected.
+    `potential` has the nodes on which the scheduler can try preemption, in its order. It starts at
+    a random one of them and collects `size` candidates. If all of those violate a disruption
+    budget, it continues until it finds one that does not. It then nominates the best one collected.
     """
     by_node = {candidate.node: candidate for candidate in ranked}
-    ring = [by_node[name] for name in potential if name in by_node]
-    best: set[str] = set()
-    for start in range(len(ring)):
-        run: list[RankedCandidate] = []
-        for candidate in (*ring[start:], *ring[:start]):
-            run.append(candidate)
-            if len(run) >= size and any(not one.violations for one in run):
+    in_search_order = [by_node[name] for name in potential if name in by_node]
+    possible_nodes: set[str] = set()
+    for start in range(len(in_search_order)):
+        collected: list[RankedCandidate] = []
+        # The search wraps around at the end of the list.
+        for candidate in (*in_search_order[start:], *in_search_order[:start]):
+            collected.append(candidate)
+            if len(collected) >= size and any(not other.violations for other in collected):
                 break
-        top = max(candidate.rank for candidate in run)
-        best.update(candidate.node for candidate in run if candidate.rank == top)
-    return tuple(sorted(best))
+        best_rank = max(other.rank for other in collected)
+        possible_nodes.update(other.node for other in collected if other.rank == best_rank)
+    return tuple(sorted(possible_nodes))

@@ -1,4 +1,12 @@
-"""The report of `kschedx check`."""
+"""The report of `kschedx check`, which tests manifests against a cluster before they are applied.
+
+A "finding" is a violation of one rule by one object, and a "problem" groups the findings that have
+the same cause. An "assessment" lists risks (what would go wrong) and doubts (what could not be
+checked), and derives a verdict such as "Stuck" from them. The "base" is the manifests before the
+change (--base), while the "baseline" is a file of findings that the user has accepted.
+
+The fields and `@published` properties appear in JSON, except for the `Hidden` fields.
+"""
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -32,11 +40,12 @@ from kschedx.model.snapshot.snapshot import Source
 from kschedx.output.reports.report import Report
 from kschedx.replay.simulate.effect import Effect, worst_of_each
 
-_IF_UNCERTAIN: Final = {
+_SENTENCE_IF_UNCERTAIN: Final = {
     Verdict.REFUSED: "the change may be refused.",
     Verdict.STUCK: "the change may not complete.",
     Verdict.UNSAFE: "the change may do harm.",
 }
+"""The sentence that follows a verdict if none of the risks behind that verdict is certain."""
 
 
 class Affected(Record):
@@ -78,10 +87,13 @@ class Problem(Record, InWords):
     """The code of the rule, such as "unschedulable". These codes are stable across releases."""
     severity: Severity
     headline: Hidden[str]
+    """A clause on which objects are affected, and what would happen to them."""
     label: Hidden[str]
+    """The cause in a few words, which the text output prints below the line that is at fault."""
     rows: tuple[Row, ...]
     """The facts that decide the problem, as far as they hold for all of its objects."""
     outlook: Hidden[str]
+    """Sentences on the state in which the change ends; empty if there are several objects."""
     fixes: tuple[Fix, ...]
     """The fixes for the first affected object that has any. They may help the others too."""
     rejected_fixes: Hidden[tuple[RejectedFix, ...]]
@@ -97,11 +109,15 @@ class Problem(Record, InWords):
 
     @property
     def named(self) -> str:
-        only = len(self.objects) == 1
-        return str(self.objects[0].object) if only else format_count(len(self.objects), "object")
+        """The name of the only affected object, or a count such as "3 objects"."""
+        is_single = len(self.objects) == 1
+        return (
+            str(self.objects[0].object) if is_single else format_count(len(self.objects), "object")
+        )
 
     @property
     def position(self) -> str:
+        """The position of the only affected object in the manifests; empty if there are several."""
         return self.objects[0].position if len(self.objects) == 1 else ""
 
     @classmethod
@@ -110,55 +126,68 @@ class Problem(Record, InWords):
         first, *others = findings
         headline = first.headline
         label = first.label
-        rows = tuple(row for row in first.rows if all(row in f.rows for f in others))
+        shared_rows = []
+        for row in first.rows:
+            if all(row in other.rows for other in others):
+                shared_rows.append(row)
         if others:
             headline = f"{len(findings)} objects {RULE[first.rule].of_several}"
-            is_same = all((f.label, f.rows) == (first.label, first.rows) for f in others)
-            label = label if is_same else first.cause[0]
+            all_agree = all(
+                (other.label, other.rows) == (first.label, first.rows) for other in others
+            )
+            if not all_agree:
+                label = first.cause[0]  # the cause without the details of any one object
         elif first.blames_other_object:
+            # The label is about another object, such as a quota, so it belongs in the headline and
+            # not below a line of this object.
             headline = first.message
             label = ""
         objects = tuple(
-            Affected(f.object, f.place, f.field, f.effect, f.amount, f.command, f.fingerprint)
-            for f in findings
+            Affected(
+                object=finding.object,
+                place=finding.place,
+                field=finding.field,
+                effect=finding.effect,
+                amount=finding.amount,
+                command=finding.command,
+                fingerprint=finding.fingerprint,
+            )
+            for finding in findings
         )
-        advised = next((finding for finding in findings if finding.fixes), findings[0])
-        outlook = "" if others else first.outlook
-        effects = worst_of_each(each for finding in findings for each in finding.effects)
-        assessment = Assessment.across([finding.assessment for finding in findings])
+        first_with_fixes = next((finding for finding in findings if finding.fixes), first)
         return cls(
-            first.rule,
-            first.severity,
-            headline,
-            label,
-            rows,
-            outlook,
-            advised.fixes,
-            advised.rejected_fixes,
-            objects,
-            effects,
-            assessment,
+            rule=first.rule,
+            severity=first.severity,
+            headline=headline,
+            label=label,
+            rows=tuple(shared_rows),
+            outlook="" if others else first.outlook,
+            fixes=first_with_fixes.fixes,
+            rejected_fixes=first_with_fixes.rejected_fixes,
+            objects=objects,
+            effects=worst_of_each(effect for finding in findings for effect in finding.effects),
+            assessment=Assessment.across([finding.assessment for finding in findings]),
         )
 
 
 class Coverage(Record):
     """How much of a repository was checked.
 
-    The numbers count kustomizations, charts and helmfiles, and the objects of Flux and Argo CD that
-    deploy them. Apart from `clusters`, they add up to the number of `parts`.
+    A part is a kustomization, a chart or a helmfile, or an object of Flux or Argo CD that deploys
+    one. Apart from `clusters`, the numbers count parts, and add up to the number of `parts`.
     """
 
     rendered: int = 0
     not_rendered: int = 0
-    """The number of those that are out of reach, or have failed."""
+    """The number of parts that are out of reach, or that have failed to render."""
     unchanged: int = 0
-    """The number of those that are not checked because the change since --base-ref leaves them."""
+    """The number of parts that are not checked because they have not changed since --base-ref."""
     clusters: int = 1
     """The number of separate simulations."""
     included: int = 0
-    """The number of those that a rendered one includes."""
+    """The number of parts that a rendered part includes."""
     excluded: int = 0
-    """The number of those that --exclude, --destination or a named overlay leaves out."""
+    """The number of parts that --exclude, --destination or a named overlay leaves out."""
     parts: tuple[RepositoryPart, ...] = ()
 
     @classmethod
@@ -178,21 +207,28 @@ class Coverage(Record):
     def totals(self) -> str:
         """The number of parts in each state, such as "3 parts ...: 1 checked and 2 included"."""
         counts = Counter(part.state for part in self.parts)
-        each = [
+        state_counts = [
             f"{counts[state]} {state.replace('-', ' ')}" for state in PartState if counts[state]
         ]
-        return f"{format_count(len(self.parts), 'part')} of the repository: {join_all(each)}"
+        return (
+            f"{format_count(len(self.parts), 'part')} of the repository: {join_all(state_counts)}"
+        )
 
     @property
     def sentence(self) -> str:
-        total = self.rendered + self.not_rendered
-        share = f"{self.rendered} of {total}" if self.not_rendered else str(total)
-        parts = inflect(total, "kustomization or chart", "kustomizations and charts")
-        clusters = f", for {self.clusters} separate clusters" if self.clusters > 1 else ""
-        rendered = f"Rendered {share} {parts}{clusters}." if total else ""
-        others = inflect(self.unchanged, "part of the repository is", "parts of the repository are")
-        unchanged = f"{self.unchanged} other {others} unchanged." if self.unchanged else ""
-        return f"{rendered} {unchanged}".strip()
+        """Up to two sentences on the parts that were rendered, and on the unchanged ones."""
+        sentences = []
+        if total := self.rendered + self.not_rendered:
+            share = f"{self.rendered} of {total}" if self.not_rendered else str(total)
+            noun = inflect(total, "kustomization or chart", "kustomizations and charts")
+            clusters = f", for {self.clusters} separate clusters" if self.clusters > 1 else ""
+            sentences.append(f"Rendered {share} {noun}{clusters}.")
+        if self.unchanged:
+            parts_are = inflect(
+                self.unchanged, "part of the repository is", "parts of the repository are"
+            )
+            sentences.append(f"{self.unchanged} other {parts_are} unchanged.")
+        return " ".join(sentences)
 
 
 class CheckReport(Report, kw_only=True):
@@ -208,6 +244,7 @@ class CheckReport(Report, kw_only=True):
     Findings of the --base manifests do not count, nor do those about later rollouts and drains.
     """
     strictness: Hidden[Strictness] = Strictness()
+    """The settings that decide which findings make the check fail, such as --fail-on."""
     assumptions: Hidden[tuple[Assumption, ...]] = ()
     cluster_assumed: bool = False
     """Whether no cluster was read (--no-cluster). The first of the notes says what was assumed."""
@@ -216,7 +253,7 @@ class CheckReport(Report, kw_only=True):
     in_base: int = 0
     """The number of findings that are left out because the --base manifests have them too."""
     known: Hidden[tuple[str, ...]] = ()
-    """The messages of those findings, which --details adds."""
+    """The messages of the findings that `in_base` counts. --details shows them."""
     compared_to_base: bool = False
     not_checked: tuple[ObjectName, ...] = ()
     """The objects that create pods but could not be checked.
@@ -228,8 +265,12 @@ class CheckReport(Report, kw_only=True):
     rolled_out: Hidden[tuple[ObjectName, ...]] = ()
     """The workloads whose pods the change replaces."""
     seem_unchanged: Hidden[tuple[ObjectName, ...]] = ()
+    """The workloads that look unchanged, but whose commands and environment cannot be compared."""
     additions: Hidden[tuple[AssumedAddition, ...]] = ()
-    """What admission is assumed to add to new pods. `limits` and `notes` have it in words."""
+    """What the API server's admission is assumed to add to new pods.
+
+    `limits` and `notes` say the same in words.
+    """
     limits: Hidden[tuple[str, ...]] = ()
     """The notes on what a verdict does not cover. They are shown even without a finding."""
     skipped: Hidden[tuple[str, ...]] = ()
@@ -252,18 +293,18 @@ class CheckReport(Report, kw_only=True):
 
     @published
     def fail_on_unsafe(self) -> bool:
-        """Whether the verdicts `refused`, `stuck` and `unsafe` do."""
+        """Whether the verdicts `refused`, `stuck` and `unsafe` make the check fail too."""
         return self.strictness.unsafe
 
     @published
     def fail_on_risk(self) -> bool:
-        """Whether any verdict but `ok` does."""
+        """Whether any verdict but `ok` makes the check fail too."""
         return self.strictness.risk
 
     @published
     def effects(self) -> tuple[Effect, ...]:
         """The worst effect on each workload in any of the findings."""
-        return worst_of_each(each for finding in self.findings for each in finding.effects)
+        return worst_of_each(effect for finding in self.findings for effect in finding.effects)
 
     @published
     def problems(self) -> tuple[Problem, ...]:
@@ -271,6 +312,7 @@ class CheckReport(Report, kw_only=True):
         groups: dict[object, list[Finding]] = {}
         for index, finding in enumerate(self.findings):
             cause = finding.cause if finding.shared_cause is None else finding.shared_cause
+            # An empty cause concerns only one object, so its finding gets a group of its own.
             key = (finding.severity, finding.rule, cause) if finding.cause else index
             groups.setdefault(key, []).append(finding)
         return tuple(map(Problem.of, groups.values()))
@@ -284,29 +326,40 @@ class CheckReport(Report, kw_only=True):
     def assessment(self) -> Assessment:
         """The risks and doubts of the findings, whatever their severities."""
         reported = {finding.object for finding in self.findings}
-        silenced = _doubts_about(name for name in self.not_checked if name not in reported)
-        found = Assessment.across([*(finding.assessment for finding in self.findings), silenced])
-        return replace(found, assumptions=self.assumptions)
+        # An object that is not checked leaves a doubt, even if no finding about it is reported.
+        unreported_doubts = _doubts_about(name for name in self.not_checked if name not in reported)
+        combined = Assessment.across(
+            [*(finding.assessment for finding in self.findings), unreported_doubts]
+        )
+        return replace(combined, assumptions=self.assumptions)
 
     @property
     def _failing_doubts(self) -> Assessment:
-        """The doubts that a baseline or --disable hides. --fail-on risk still fails for them."""
+        """The doubts that fail the check although a baseline or --disable hides their findings.
+
+        There are none without --fail-on risk. The doubts that --accept names are left out.
+        """
         reported = {finding.object for finding in self.findings if finding.leaves_unchecked}
         hidden = (name for name in self.not_checked if self.fail_on_risk and name not in reported)
         return not_accepted(_doubts_about(hidden), self.strictness.accepted)
 
     @property
     def remarks(self) -> Iterator[str]:
-        """Lines on what --accept has let pass, or would. An error is to be corrected instead."""
-        failing = Assessment.across([*(f.assessment for f in self.failing), self._failing_doubts])
-        is_mild = all(finding.severity is not Severity.ERROR for finding in self.failing)
-        fixes = (fix for finding in self.failing for fix in finding.fixes[:1])
-        return self.strictness.remarks(self.assessment, failing if is_mild else None, fixes)
+        """Lines on what --accept has let pass, and on the --accept that would pass the check.
+
+        --accept is not suggested if an error fails the check, because an error should be corrected.
+        """
+        assessments = [finding.assessment for finding in self.failing]
+        failing = Assessment.across([*assessments, self._failing_doubts])
+        has_error = any(finding.severity is Severity.ERROR for finding in self.failing)
+        first_fixes = (finding.fixes[0] for finding in self.failing if finding.fixes)
+        return self.strictness.remarks(self.assessment, None if has_error else failing, first_fixes)
 
     @published
     def counts(self) -> Mapping[Severity, int]:
         """The number of findings for each severity."""
-        return {s: sum(finding.severity is s for finding in self.findings) for s in Severity}
+        counts = Counter(finding.severity for finding in self.findings)
+        return {severity: counts[severity] for severity in Severity}
 
     @published
     def message(self) -> str:
@@ -315,83 +368,115 @@ class CheckReport(Report, kw_only=True):
         coverage = self.coverage.sentence if self.coverage else ""
         if self._passes_despite_verdict:
             start = "Passed with"
-            parts = self._result, capitalized(self._uncertainty), coverage, excluded
+            parts = self._result_text, capitalized(self._uncertainty_text), coverage, excluded
         else:
             start = f"{self.assessment.verdict.word}:"
-            parts = self._uncertainty, self._result, coverage, excluded
+            parts = self._uncertainty_text, self._result_text, coverage, excluded
         return " ".join(filter(None, (start, *parts)))
 
     @property
     def _passes_despite_verdict(self) -> bool:
-        """Whether only warnings or notes give a verdict that would read as a failed check."""
+        """Whether the check passes without errors, although its verdict is "Refused" or "Stuck".
+
+        Such a verdict then comes only from warnings or notes. As the first word of the message, it
+        would read like a failed check.
+        """
         sounds_failed = self.assessment.verdict in (Verdict.REFUSED, Verdict.STUCK)
         return sounds_failed and not (self.failed or self.counts[Severity.ERROR])
 
     @property
-    def _uncertainty(self) -> str:
+    def _uncertainty_text(self) -> str:
         """A sentence that qualifies the verdict, if none of the risks behind it is certain."""
         verdict = self.assessment.verdict
         risks = self.assessment.risks
         is_certain = any(risk.is_certain for risk in risks if risk.verdict is verdict)
-        return "" if is_certain else _IF_UNCERTAIN.get(verdict, "")
+        return "" if is_certain else _SENTENCE_IF_UNCERTAIN.get(verdict, "")
 
     @property
-    def _found(self) -> str:
-        """The numbers of findings, such as "1 new error and 2 existing warnings"."""
+    def _finding_counts_text(self) -> str:
+        """The numbers of findings, such as "1 new error and 2 existing warnings"; empty if none."""
         counts = Counter[str]()
-        for each in sorted(self.findings, key=lambda f: (f.order[0], not f.is_new)):
-            age = "new" if each.is_new else "existing"
-            if each.rule != NOT_CHECKED or each.severity is not Severity.NOTE:
-                counts[f"{age} {each.severity}" if self.compared_to_base else each.severity] += 1
+        # The first item of `order` is the rank of the severity.
+        worst_first = sorted(
+            self.findings, key=lambda finding: (finding.order[0], not finding.is_new)
+        )
+        for finding in worst_first:
+            if finding.rule == NOT_CHECKED and finding.severity is Severity.NOTE:
+                continue  # the message counts the unchecked objects separately
+            age = "new" if finding.is_new else "existing"
+            counted = f"{age} {finding.severity}" if self.compared_to_base else finding.severity
+            counts[counted] += 1
         return join_all([format_count(count, noun) for noun, count in counts.items()])
 
     @property
-    def _result(self) -> str:
-        new = "new " if self.compared_to_base else ""
-        found = self._found
-        noun = "assumed node" if self.cluster_assumed else "node"
-        against = f"checked against {format_count(self.node_count, noun)}"
-        unchecked = f"{format_count(self._unchecked_count, 'object')} not checked."
-        if (
-            self.coverage
-            and self.compared_to_base
-            and not any((self.checked, self.findings, self.not_checked))
-        ):
+    def _result_text(self) -> str:
+        """The text that follows the verdict's word: what was found, and in how many workloads."""
+        is_empty = not (self.checked or self.findings or self.not_checked)
+        if self.coverage and self.compared_to_base and is_empty:
             return "the change touches no workload."
-        if found or not self.not_checked:
+        finding_counts = self._finding_counts_text
+        node_noun = "assumed node" if self.cluster_assumed else "node"
+        against_nodes = f"checked against {format_count(self.node_count, node_noun)}"
+        unchecked_objects = format_count(self._unchecked_count, "object")
+
+        if finding_counts or not self.not_checked:
+            no_problems = "no new problems" if self.compared_to_base else "no problems"
             workloads = format_count(len(self.checked), "workload")
-            sentence = f"{found or f'no {new}problems'} in {workloads}, {against}."
-            if found and self.outcome is CheckOutcome.AT_RISK and not self._uncertainty:
-                sentence += " The change is at risk."
-            return f"{sentence} {unchecked}" if self.not_checked else sentence
-        if self.assessment.verdict is Verdict.NOT_CHECKED:  # the verdict says the rest
-            unchecked = f"{format_count(self._unchecked_count, 'object')}."
-        rest = len({each.object for each in self.checked}.difference(self.not_checked))
-        others = f" Nothing found in {format_count(rest, 'other workload')}, {against}."
-        return unchecked + others if rest else unchecked
+            text = f"{finding_counts or no_problems} in {workloads}, {against_nodes}."
+            if (
+                finding_counts
+                and self.outcome is CheckOutcome.AT_RISK
+                and not self._uncertainty_text
+            ):
+                text += " The change is at risk."
+            if self.not_checked:
+                text += f" {unchecked_objects} not checked."
+            return text
+
+        # Nothing was found, but some objects could not be checked.
+        if self.assessment.verdict is Verdict.NOT_CHECKED:
+            text = f"{unchecked_objects}."  # the verdict's word says "not checked" already
+        else:
+            text = f"{unchecked_objects} not checked."
+        other_objects = {checked.object for checked in self.checked}.difference(self.not_checked)
+        if other_objects:
+            others = format_count(len(other_objects), "other workload")
+            text += f" Nothing found in {others}, {against_nodes}."
+        return text
 
     @property
     def _unchecked_count(self) -> int:
-        """The number of objects that are not checked. Two files may have objects of one name."""
+        """The number of objects that are not checked."""
         names = set(self.not_checked)
-        listed = {(each.object, each.place) for each in self.findings if each.object in names}
-        return len(listed) + len(names.difference(name for name, _ in listed))
+        # Two files may have objects of the same name, which only their findings tell apart.
+        with_finding = {
+            (finding.object, finding.place) for finding in self.findings if finding.object in names
+        }
+        without_finding = names.difference(name for name, _ in with_finding)
+        return len(with_finding) + len(without_finding)
 
     @property
     def deletions(self) -> tuple[str, ...]:
+        """A note that names the objects which the change deletes; empty if there are none."""
         return deletions(self.deleted)
 
     @property
     def minor_notes(self) -> tuple[str, ...]:
-        """The notes on skipped input, and that on deletions if findings name them all."""
+        """The notes that the short output omits.
+
+        They are the notes on skipped input, and the note on deletions if the findings already name
+        every deleted object.
+        """
         removed = {risk.workload for risk in self.assessment.risks if risk.code is RiskCode.REMOVED}
         return *self.skipped, *(self.deletions if removed.issuperset(self.deleted) else ())
 
     @property
     def failing(self) -> tuple[Finding, ...]:
+        """The findings that make the check fail."""
         return tuple(filter(self.fails, self.findings))
 
     def fails(self, finding: Finding) -> bool:
+        """Return whether the finding makes the check fail, under the user's settings."""
         return self.strictness.fails(
             is_error=finding.severity is Severity.ERROR,
             is_warning=finding.severity is Severity.WARNING,
@@ -401,14 +486,21 @@ class CheckReport(Report, kw_only=True):
 
     @property
     def left_out(self) -> tuple[str, ...]:
-        """Sentences that say how many findings are not reported, and what was cut short."""
-        counts = {
+        """Clauses on how many findings are not reported, and on searches that stopped early."""
+        count_by_reason = {
             "no worse than in the base manifests": self.in_base,
             "accepted by the baseline": self.accepted,
         }
-        findings = (f"{format_count(n, 'finding')} {why}" for why, n in counts.items() if n)
-        return *findings, *filter(None, [self.limit_note])
+        clauses = [
+            f"{format_count(count, 'finding')} {reason}"
+            for reason, count in count_by_reason.items()
+            if count
+        ]
+        if self.limit_note:
+            clauses.append(self.limit_note)
+        return tuple(clauses)
 
 
 def _doubts_about(names: Iterable[ObjectName]) -> Assessment:
+    """Return an assessment that has a "not checked" doubt for each of the objects."""
     return Assessment.of((), (Doubt(f"{name} is not checked", objects=(name,)) for name in names))

@@ -1,4 +1,9 @@
-"""The report of `kschedx simulate-drain` and `kschedx simulate-upgrade --nodes`."""
+"""The report of `kschedx simulate-drain` and `kschedx simulate-upgrade --nodes`.
+
+It answers "will the drain of these nodes complete, and what does it do to their pods?". An upgrade
+is a drain in which new nodes replace the drained ones. Simultaneous events can happen in several
+orders, so the drain may be simulated more than once, and the report keeps the worst run.
+"""
 
 from kschedx.advice.fix import Fix, fix_by_number
 from kschedx.base.published import Hidden
@@ -16,7 +21,7 @@ class DrainReport(SimulationReport, kw_only=True):
     nodes: tuple[str, ...]
     """The nodes, in the order in which they are drained."""
     pools: tuple[Pool, ...] = ()
-    """The pools of these nodes, the one with the most of them first."""
+    """The node pools of the drained nodes. The pool with the most drained nodes comes first."""
     upgrade: str
     """The strategy for replacing nodes, such as "1 new node first".
 
@@ -37,13 +42,20 @@ class DrainReport(SimulationReport, kw_only=True):
     """Fixes that would let the drain complete, but are harmful."""
     assumptions: tuple[str, ...] = ()
     has_begun: Hidden[bool] = False
-    """Whether the node at which it stops, or else each node, is cordoned already."""
+    """Whether the real drain has begun.
+
+    It has if the node at which the simulation stops is cordoned already. If the simulation stops at
+    no node, all of `nodes` must be cordoned.
+    """
     place: Hidden[str] = ""
-    """The workload at which it gets stuck, if the verdict names it."""
+    """The workload at which the drain gets stuck, if the verdict names it; otherwise empty."""
     blocking_budgets: tuple[str, ...] = ()
     """All PodDisruptionBudgets that stop the drain, also those on nodes that it does not reach."""
     operators: tuple[str, ...] = ()
-    """The operators that take part. Their behaviour was written from their source, not compared."""
+    """The operators that take part in the drain.
+
+    Their behaviour was written from their source code, and not compared with the real operators.
+    """
 
     @property
     def title(self) -> str:
@@ -53,6 +65,7 @@ class DrainReport(SimulationReport, kw_only=True):
 
     @property
     def noun(self) -> str:
+        """The word for what is simulated, for use in sentences."""
         return "upgrade" if self.upgrade else "drain"
 
     @property

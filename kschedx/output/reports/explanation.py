@@ -1,9 +1,16 @@
-"""The explanation of why a pod is Pending, or of its state on its node."""
+"""The part of a report that explains why a pod is Pending, or its state on its node.
+
+An `Explanation` holds all that kschedx has found out by "replaying" the scheduler, which means
+computing what the real one would decide. Its "diagnosis" is the one main reason, with a stable
+code. A "row" is one labelled fact, such as "Needs: 2 cpu".
+
+The fields and `@published` properties appear in JSON, except for the `Hidden` fields. The module
+`explanation_stages` builds an `Explanation`.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Hashable, Iterator, Mapping
-from functools import partial
 from typing import TYPE_CHECKING
 
 from kschedx.advice.fix import Fixes
@@ -11,17 +18,10 @@ from kschedx.base.published import Facts, Hidden, NodeNames, published
 from kschedx.base.record import Record, field, replace
 from kschedx.base.words import as_sentence, end_sentence, join_few_names
 from kschedx.diagnosis.explain.autoscaling.report import ScaleUpReport
-from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.if_pods_leave import NOTHING, PreemptionSummary, WhatIf
 from kschedx.diagnosis.explain.forecasts.outlook import old_pods_outlook
-from kschedx.diagnosis.explain.forecasts.preemption_rows import (
-    low_priority_row,
-    priority_row,
-)
-from kschedx.diagnosis.explain.forecasts.priority_claim import outranks_running_pods
 from kschedx.diagnosis.explain.history.change import RecentChange
 from kschedx.diagnosis.explain.leads.lead import Lead
-from kschedx.diagnosis.explain.obstacles import NO_LONGER_TRIED, filter_results, obstacles_of
 from kschedx.diagnosis.explain.outage import down_workload
 from kschedx.diagnosis.explain.rejections.also_blocked import AlsoBlocked
 from kschedx.diagnosis.explain.rejections.blockers import (
@@ -29,32 +29,22 @@ from kschedx.diagnosis.explain.rejections.blockers import (
     Combination,
     NodeResult,
     ReportedCause,
-    causes_of,
-    is_cordon,
-    node_results,
-    traces_of_all,
 )
-from kschedx.diagnosis.explain.rejections.funnel import FunnelStage
 from kschedx.diagnosis.explain.rejections.funnel_rows import (
     ClosestNode,
     FunnelRow,
-    describe_shortfalls,
-    funnel_rows,
 )
 from kschedx.diagnosis.explain.remark import Remark
 from kschedx.diagnosis.explain.reported.agreement import Agreement, AgreementStatus
 from kschedx.diagnosis.explain.reported.placement import Nomination, Placement
-from kschedx.diagnosis.explain.reported.recorded import RecordedMessage, recorded_message
+from kschedx.diagnosis.explain.reported.recorded import RecordedMessage
 from kschedx.diagnosis.explain.resources.requests import (
     Fragmentation,
     ResourceRequest,
-    fragmentations,
-    resource_requests,
 )
-from kschedx.diagnosis.explain.situation import FITS_NO_NODE, Situation
+from kschedx.diagnosis.explain.situation import Situation
 from kschedx.diagnosis.explain.topic import Topic, TopicParagraph
 from kschedx.diagnosis.rows.row import Label, Row, in_label_order
-from kschedx.model.cluster.pod_workload import top_workload
 from kschedx.model.cluster.pools import Pool
 from kschedx.model.cluster.references import ObjectName, PodReference
 from kschedx.model.cluster.statements import Statement
@@ -87,12 +77,13 @@ class ReportedDiagnosis(Record):
     leads: tuple[Lead, ...] = ()
     """What may be behind the diagnosis, the most decisive first. They never change its code."""
     clauses: Hidden[tuple[Statement, ...]] = ()
-    """The facts of which `reason` consists; empty if it is one derived fact."""
+    """The statements of which `reason` consists; empty if `reason` is one derived fact."""
     shared_cause: Hidden[Hashable] = None
-    """The value that is equal for all pods of which `shared_reason` is said."""
+    """A key that is equal for all pods that can be grouped under `shared_reason`."""
     changes: Hidden[tuple[RecentChange, ...]] = ()
+    """The recent changes to the cluster that are to blame; empty if none stands out."""
     down: Hidden[ObjectName | None] = None
-    """The workload, if it should serve and has no Ready pod."""
+    """The pod's workload, if that should serve and has no Ready pod; otherwise None."""
 
     @published
     def story(self) -> tuple[str, ...]:
@@ -103,32 +94,35 @@ class ReportedDiagnosis(Record):
     def statements(self) -> tuple[Statement, ...]:
         """The clauses of `reason` and the lines of `story`, each with what it rests on."""
         clauses = self.clauses or (Statement(self.reason),)
-        return tuple(each for each in (*clauses, *(r.statement for r in self.rows)) if each.text)
+        statements = (*clauses, *(row.statement for row in self.rows))
+        return tuple(statement for statement in statements if statement.text)
 
     def with_rows(self, *rows: Row) -> ReportedDiagnosis:
         return replace(self, rows=in_label_order((*self.rows, *rows)))
 
     @classmethod
-    def of(cls, found: Investigation, *, with_rows: bool = True) -> ReportedDiagnosis:
+    def of(cls, investigation: Investigation, *, with_rows: bool = True) -> ReportedDiagnosis:
         """Build the report of a diagnosis, with its leads and all of its sentences."""
-        diagnosis = found.diagnosis
-        outlook = found.outlook
-        down = _down(found)
+        diagnosis = investigation.diagnosis
+        evidence = investigation.evidence
+        outlook = investigation.outlook
+        down = workload_if_down(investigation)
         if outlook and down:
             outlook = outlook.during_outage()
+        outlook_texts = [outlook.text] if outlook else []
         return cls(
-            diagnosis.code,
-            diagnosis.state(found.evidence),
-            found.reason,
-            found.shared_reason,
-            found.rows if with_rows else (),
-            (*([outlook.text] if outlook else ()), *old_pods_outlook(found.evidence)),
-            {name: getattr(diagnosis, name) for name in diagnosis.__struct_fields__},
-            tuple(lead.without_facts() for lead in found.leads),
-            found.clauses,
-            found.shared_cause,
-            found.culprit.changes if found.culprit else (),
-            down,
+            code=diagnosis.code,
+            state=diagnosis.state(evidence),
+            reason=investigation.reason,
+            shared_reason=investigation.shared_reason,
+            rows=investigation.rows if with_rows else (),
+            outlook=(*outlook_texts, *old_pods_outlook(evidence)),
+            facts={name: getattr(diagnosis, name) for name in diagnosis.__struct_fields__},
+            leads=tuple(lead.without_facts() for lead in investigation.leads),
+            clauses=investigation.clauses,
+            shared_cause=investigation.shared_cause,
+            changes=investigation.culprit.changes if investigation.culprit else (),
+            down=down,
         )
 
 
@@ -138,23 +132,29 @@ class ExplainedWorkload(WorkloadState, kw_only=True):
     diagnosis: ReportedDiagnosis
     fixes: Hidden[Fixes]
     is_fault: Hidden[bool]
-    """Whether something is wrong that is not on purpose, and does not pass by itself."""
+    """Whether something is wrong that is not on purpose, and will not go away by itself."""
 
     @published
     def changes(self) -> tuple[RecentChange, ...]:
-        """The recent changes that are to blame for its refused pods; empty if none stands out."""
+        """The recent changes that are to blame for refused pods; empty if none stands out."""
         return self.diagnosis.changes
 
 
 class RoomLack(Record):
-    """What pods that lack room must have in common, so that one fix helps them all."""
+    """The situation of a pod that lacks room on its nodes.
+
+    An overview lists such pods together only if these values are equal, so that one fix helps them
+    all.
+    """
 
     nodes: frozenset[str]
     """The nodes that the pod may use."""
     preempts: bool
+    """Whether the pod gets a node by preempting other pods."""
     gets_new_node: bool
+    """Whether an autoscaler would add a node for the pod, or is adding one."""
     has_cordon: bool
-    """Whether a cordon is among its causes."""
+    """Whether a cordon is among the causes for which nodes reject the pod."""
 
 
 class Explanation(Record):
@@ -174,17 +174,17 @@ class Explanation(Record):
     priority_rows: tuple[Row, ...] = ()
     """Which priority would let the pod preempt; empty unless it lacks room and fixes are sought."""
     implied_row: Hidden[Row | None] = None
-    """The row of the diagnosis that says nothing new beside `priority_rows`."""
+    """A row of the diagnosis that `priority_rows` makes redundant, so that it needs --details."""
     pools: tuple[Pool, ...] = ()
     """The pools that the pod is meant for, the likeliest first; empty if it has a node."""
     usable: Hidden[tuple[str, ...]] = ()
-    """The nodes that the pod's fixed rules allow, or else those that come closest."""
+    """The nodes that permanent rules, such as a node selector, allow; or else the closest ones."""
     lacking_room: Hidden[RoomLack | None] = None
     """Where the pod lacks room; None unless more nodes are the usual remedy for its cause."""
     funnel: tuple[FunnelRow, ...] = ()
-    """The nodes that reject the pod, by their main cause.
+    """The nodes that reject the pod, each listed once under its main cause.
 
-    Permanent ones, such as taints, come first.
+    Permanent causes, such as taints, come first.
     """
     closest: ClosestNode | None = None
     """The node that is closest to fitting, and who uses it; null unless capacity is lacking."""
@@ -193,7 +193,7 @@ class Explanation(Record):
     winners: NodeNames = ()
     """Names of the nodes that the scheduler may choose. There are several if they tie."""
     sought: int | None = None
-    """The number of feasible nodes at which the search stops; null if it checks all."""
+    """The number of feasible nodes at which the scheduler stops; null if it checks all nodes."""
     sought_by: str = ""
     """The scheduler setting that limits how many feasible nodes it searches for."""
     retry: str = ""
@@ -293,14 +293,16 @@ class Explanation(Record):
         return tuple(as_sentence(row.text) for row in self.doubts())
 
     def doubts(self) -> Iterator[Row]:
-        """Yield the Unsure rows on the replay."""
+        """Yield a row with the label Unsure for each reason why the replay may be wrong."""
         yield from self.ignored_fields()
-        if self.differs and not self.winners:  # with winners, the diagnosis says it
+        # If the pod fits a node in the replay, the diagnosis itself reports the difference.
+        if self.differs and not self.winners:
             yield Row(Label.UNSURE, "the scheduler's last message differs from this replay")
         yield from self.ignored_rules()
 
     def ignored_rules(self) -> Iterator[Row]:
         """Yield a row if plugins or features that are not replayed affect the pod."""
+        # Scoring only chooses among the nodes that fit, so it cannot matter if none does.
         ignored = [name for name in self.not_modelled if self.winners or name != UNKNOWN_SCORING]
         if ignored and self.situation is not Situation.NOT_CHECKED:
             # A further rule cannot give a node to a pod that the others reject.
@@ -310,7 +312,11 @@ class Explanation(Record):
 
     def ignored_fields(self) -> Iterator[Row]:
         """Yield a row if the pod has fields that the replayed scheduler does not know."""
-        return (Row(Label.UNSURE, r.message) for r in self.remarks if r.code == "unknown-fields")
+        return (
+            Row(Label.UNSURE, remark.message)
+            for remark in self.remarks
+            if remark.code == "unknown-fields"
+        )
 
     @property
     def differs(self) -> bool:
@@ -323,11 +329,19 @@ class Explanation(Record):
     @property
     def solves_itself(self) -> bool:
         """Whether preemption, terminating pods or the autoscaler make room without the user."""
-        waits = (Situation.PREEMPTION_WILL_HELP, Situation.WAITING_FOR_TERMINATING)
-        forecast = self.situation in waits or (self.scale_up is not None and self.scale_up.adds)
-        if (outcome := self.waiting_outcome) is not None and not outcome.not_checked:
-            forecast = forecast and outcome.placed == outcome.waiting
-        return bool(forecast) and not any(lead.outlook for lead in self.diagnosis.leads)
+        only_waits = self.situation in (
+            Situation.PREEMPTION_WILL_HELP,
+            Situation.WAITING_FOR_TERMINATING,
+        )
+        gets_room = only_waits or (self.scale_up is not None and self.scale_up.adds)
+        if not gets_room:
+            return False
+        # If the waiting was simulated, every waiting pod of the workload must get a node.
+        outcome = self.waiting_outcome
+        if outcome is not None and not outcome.not_checked and outcome.placed != outcome.waiting:
+            return False
+        # A lead with an outlook of its own, such as a broken component, overrules the forecast.
+        return not any(lead.outlook for lead in self.diagnosis.leads)
 
     @property
     def was_replayed(self) -> bool:
@@ -352,7 +366,7 @@ class Explanation(Record):
             yield Topic.LEAD, f"{lead.message} ({lead.certainty})"
         if self.also_blocked is not None:
             yield from self.also_blocked.paragraphs()
-        yield from self._other_pods()
+        yield from self._paragraphs_on_other_pods()
         if self.scheduler_message:
             yield Topic.SCHEDULER, self.scheduler_message
         if self.agreement is not None and self.agreement.difference:
@@ -360,177 +374,29 @@ class Explanation(Record):
             yield Topic.DIFFERS if differs else Topic.NOT_COMPARED, self.agreement.difference
         if self.retry:
             yield Topic.RETRY, self.retry
-        has_spoken = self.agreement is not None and self.agreement.recorded
-        if self.situation is Situation.SCHEDULER_NOT_SERVED and not has_spoken:
+        has_recorded_message = self.agreement is not None and self.agreement.recorded
+        if self.situation is Situation.SCHEDULER_NOT_SERVED and not has_recorded_message:
             yield Topic.NOT_KNOWN, "whether a scheduler with this name is running"
         if self.not_modelled:
             yield Topic.NOT_REPLAYED, f"{', '.join(self.not_modelled)}; this answer ignores them"
 
-    def _other_pods(self) -> Iterator[TopicParagraph]:
+    def _paragraphs_on_other_pods(self) -> Iterator[TopicParagraph]:
+        """Yield paragraphs on other pods in the way: terminating ones, victims, or a rollout's."""
         terminating = self.what_if.after_terminating
         if terminating is not None and self.nomination is None:
             for pod in terminating.pods:
                 yield Topic.WAITS_FOR, pod.message
         if self.preemption is not None:
             yield Topic.PREEMPTION, self.preemption.message
-        stopped = self.what_if.outdated or self.what_if.deadlock
-        if stopped is not None:
-            yield Topic.ROLLOUT, stopped.message
-            yield Topic.ROLLOUT, f"{stopped.command} simulates it step by step"
+        stopped_rollout = self.what_if.outdated or self.what_if.deadlock
+        if stopped_rollout is not None:
+            yield Topic.ROLLOUT, stopped_rollout.message
+            yield Topic.ROLLOUT, f"{stopped_rollout.command} simulates it step by step"
 
 
-def explain_briefly(found: Investigation) -> Explanation:
-    """Build an explanation that is only good for its verdict, for which nothing is simulated."""
-    evidence = found.evidence
-    diagnosis = found.diagnosis
-    state = diagnosis.state(evidence)
-    return Explanation(
-        pods=(PodReference.of(evidence.pod),),
-        situation=evidence.situation,
-        diagnosis=ReportedDiagnosis(
-            diagnosis.code, state, found.reason, "", (), (), {}, down=_down(found)
-        ),
-        owners=(top_workload(evidence.pod, evidence.snapshot),),
-        scheduler=evidence.attempt.scheduler,
-        node_count=evidence.attempt.node_count,
-        lacks_status=diagnosis.lacks_status(evidence),
-        winners=() if evidence.situation in NO_LONGER_TRIED else evidence.attempt.winners,
-        placement=evidence.placement if evidence.replayed else None,
-    )
-
-
-def _down(found: Investigation) -> ObjectName | None:
-    """Return the workload if it is known to be down, which a pod without a status does not show."""
-    evidence = found.evidence
-    return None if found.diagnosis.lacks_status(evidence) else down_workload(evidence)
-
-
-def explain(found: Investigation, *, with_nodes: bool = False) -> Explanation:
-    """Build the explanation of one pod from its simulation results and its diagnosis."""
-    return complete_outline(outline_of(found), found, with_nodes=with_nodes)
-
-
-def _with_higher_priority(explanation: Explanation, found: Investigation) -> Explanation:
-    """Add what another priority would do. That takes replays, which only a full answer gets."""
-    if not found.asks_for_priority:
-        return explanation
-    row = priority_row(found.helpful_priority, found.evidence, found.displacement)
-    if found.helpful_priority is None:
-        row = replace(row, is_detail=not found.is_preemption_in_question)
-        return replace(explanation, priority_rows=(row,))
-    if not found.has_claim_to_priority:
-        row = row.as_detail()
-    if row.is_detail and outranks_running_pods(found.evidence):
-        return replace(explanation, priority_rows=(row,))  # the card says why it evicts nobody
-    return replace(explanation, priority_rows=(row,), implied_row=low_priority_row(found.evidence))
-
-
-def outline_of(found: Investigation) -> Explanation:
-    """Build the part of an explanation by which pods are grouped. Its diagnosis has no text."""
-    evidence = found.evidence
-    diagnosis = found.diagnosis
-    attempt = evidence.attempt
-    pod = evidence.pod
-    without_text = ReportedDiagnosis(diagnosis.code, "", "", "", (), (), {})
-    common = partial(
-        Explanation,
-        pods=(PodReference.of(pod),),
-        situation=evidence.situation,
-        diagnosis=replace(without_text, shared_cause=found.shared_cause),
-        owners=(top_workload(pod, evidence.snapshot),),
-        scheduler=attempt.scheduler,
-        node_count=attempt.node_count,
-        lacks_status=diagnosis.lacks_status(evidence),
-    )
-    if not evidence.replayed:
-        return common(recorded=recorded_message(pod))
-    obstacles = obstacles_of(evidence)
-    if obstacles is None:
-        return common(placement=evidence.placement)
-    return common(
-        lacking_room=_room_lack(evidence) if diagnosis.needs_nodes else None,
-        feasible=attempt.feasible,
-        sought=attempt.nodes_to_find,
-        sought_by=attempt.nodes_to_find_setting,
-        rejection=causes_of([obstacles.rejection] if obstacles.rejection is not None else []),
-        blockers=obstacles.blockers,
-        combinations=obstacles.combinations,
-        preemption=obstacles.preemption,
-        scale_up=evidence.scale_up,
-    )
-
-
-def with_summary(outline: Explanation, found: Investigation, *, with_rows: bool) -> Explanation:
-    """Add to the result of `outline_of` what an overview's short screen shows."""
-    # Not at the top: every report imports this module, and few of them need the table.
-    from kschedx.diagnosis.explain.diagnoses.table import all_remarks
-
-    evidence = found.evidence
-    diagnosis = ReportedDiagnosis.of(found, with_rows=with_rows)
-    remarks = all_remarks(evidence) if with_rows or evidence.attempt.unknown_fields else ()
-    outline = replace(outline, diagnosis=diagnosis, remarks=remarks)
-    if not evidence.replayed or evidence.situation in NO_LONGER_TRIED:
-        return outline
-    return replace(
-        outline,
-        pools=evidence.target_pools.pools,
-        winners=evidence.attempt.winners,
-        agreement=evidence.agreement,
-        waiting_outcome=evidence.waiting_outcome,
-    )
-
-
-def complete_outline(
-    outline: Explanation, found: Investigation, *, with_nodes: bool = False
-) -> Explanation:
-    """Add the sentences, the rows and the details to the result of `outline_of`."""
-    evidence = found.evidence
-    diagnosis = found.diagnosis
-    attempt = evidence.attempt
-    cluster = evidence.cluster
-    pod = evidence.pod
-    situation = evidence.situation
-    grouped = outline.blockers
-    outline = _with_higher_priority(with_summary(outline, found, with_rows=True), found)
-    if not evidence.replayed or situation in NO_LONGER_TRIED:
-        return outline
-    traces = traces_of_all(*filter_results(evidence))
-    short = diagnosis.short_resource(evidence)
-    is_real = pod.metadata.uid and not cluster.snapshot.has_what_if_changes
-    return replace(
-        outline,
-        usable=attempt.winners or evidence.funnel.remaining_nodes,
-        funnel=funnel_rows(evidence),
-        closest=ClosestNode.of(*short, evidence) if short is not None else None,
-        retry=attempt.retry if situation is Situation.FITS_NOW and is_real else "",
-        shortfalls=() if attempt.winners else tuple(describe_shortfalls(grouped, evidence)),
-        fragmentation=fragmentations(attempt, cluster) if situation in FITS_NO_NODE else (),
-        scheduler_message="" if situation is Situation.SCHEDULER_NOT_SERVED else attempt.message,
-        nomination=evidence.nomination,
-        not_modelled=attempt.not_modelled,
-        otherwise=_explain_if_tried(evidence.if_tried, with_nodes=with_nodes),
-        also_blocked=evidence.also_blocked,
-        what_if=evidence.what_if,
-        requests=resource_requests(attempt.pod),
-        nodes=node_results(traces, attempt.scores, attempt.pod, cluster) if with_nodes else (),
-    )
-
-
-def _room_lack(evidence: Evidence) -> RoomLack | None:
-    if not any(group.stage is FunnelStage.CAPACITY for group in evidence.left):
-        return None
-    nodes = evidence.funnel.unavailable.union(evidence.funnel.remaining_nodes)
-    preempts = evidence.situation is Situation.PREEMPTION_WILL_HELP
-    has_cordon = any(is_cordon(group.cause) for group in evidence.left)
-    return RoomLack(nodes, preempts, evidence.gets_new_node, has_cordon)
-
-
-def _explain_if_tried(evidence: Evidence | None, *, with_nodes: bool) -> Explanation | None:
-    """Explain the result that a skipped pod would get if the scheduler tried it."""
-    from kschedx.diagnosis.explain.investigation import investigate
-
-    if evidence is None:
-        return None
-    explanation = explain(investigate(evidence), with_nodes=with_nodes)
-    diagnosis = replace(explanation.diagnosis, state="if it were tried")
-    return replace(explanation, diagnosis=diagnosis, agreement=None, retry="")
+def workload_if_down(investigation: Investigation) -> ObjectName | None:
+    """Return the pod's workload if it is known to have no Ready pod; otherwise None."""
+    evidence = investigation.evidence
+    if investigation.diagnosis.lacks_status(evidence):
+        return None  # a pod without a status in the input may well be running
+    return down_workload(evidence)

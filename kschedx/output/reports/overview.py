@@ -1,4 +1,10 @@
-"""The rows of an overview: one for each cause that keeps pods from running."""
+"""The overview of `kschedx why`, which groups many waiting pods by their cause.
+
+Each `OverviewRow` is one cause, such as "pool spot is full", with the pods and workloads that it
+holds up. It is unrelated to a `Row`, which is one labelled fact of an answer. This module only
+builds and merges the rows: `answers/overview.py` sorts them by urgency, and the fixes are added
+later. The fields and `@published` properties appear in JSON, except for the `Hidden` fields.
+"""
 
 import enum
 from collections.abc import Hashable, Iterable, Sequence
@@ -21,8 +27,9 @@ class Forecast(Record):
     """What preemption or an autoscaler does for the pods of a row if nobody acts."""
 
     outlook: tuple[str, ...]
+    """Sentences on what happens if nobody acts."""
     rows: tuple[Row, ...]
-    """The rows on whom the pods evict."""
+    """The labelled facts on which pods would be evicted."""
 
 
 class IncidentKind(enum.StrEnum):
@@ -58,20 +65,21 @@ class OverviewRow(Record):
     code: str
     """The code of the reason why the pods are Pending, rejected or never created.
 
-    In an incident, it is that of the most urgent workload.
+    If the row has an `incident`, this is the code of the most urgent workload.
     """
     reason: Hidden[str]
     pod_count: int
-    """The number of these pods; 0 for a workload that is stuck although it lacks none."""
+    """The number of these pods; 0 for a workload that is stuck although it lacks no pod."""
     owners: Hidden[tuple[ObjectName, ...]]
+    """The workloads of the pods."""
     target: Hidden[str]
     """The pod or workload to pass to `kschedx why` for a full explanation of this row."""
     cause: Hidden[Hashable]
-    """The value that is equal for all pods of one row."""
+    """The key by which rows are merged, together with `code` and `state`."""
     state: Hidden[str] = ""
     """Words such as "not created"; empty if the pods are Pending or wait for Kueue."""
     workload_target: Hidden[str] = ""
-    """The workload to ask about instead of `target`; empty if its answer may have another cause."""
+    """The workload to ask about instead of `target`; empty if it may have other causes too."""
     pools: tuple[str, ...] = ()
     """The pools that the pods are meant for."""
     incident: Incident | None = None
@@ -79,7 +87,7 @@ class OverviewRow(Record):
     waited_seconds: int | None = None
     """How long the oldest of the pods has waited at least; null if that is unknown."""
     shortest_wait: Hidden[int | None] = None
-    """The same for the workload that has waited least."""
+    """Like `waited_seconds`, but for the workload that has waited least."""
     down: Hidden[tuple[ObjectName, ...]] = ()
     """The workloads that should have a Ready pod, and are known to have none."""
     placed_count: int | None = None
@@ -88,45 +96,52 @@ class OverviewRow(Record):
     fix_for_all: Hidden[Fix | None] = None
     """The change that helps the pods of all the workloads."""
     fix: Fix | None = None
-    """The first fix for this cause in the first workload's answer; null in less urgent rows."""
+    """The first fix for this cause in the answer about the first workload.
+
+    Null in less urgent rows.
+    """
     is_old: Hidden[bool] = False
-    """Whether all its pods have waited for about a day or more."""
+    """Whether all pods of the row have waited for about a day or more."""
     is_critical: Hidden[bool] = False
-    """Whether its first workload is a service of high priority that has no Ready pod."""
+    """Whether the row's first workload is a service of high priority that has no Ready pod."""
     explanations: Hidden[tuple[Explanation, ...]] = ()
     """The explanations of the pods, if they are Pending."""
     all_faulty: Hidden[tuple[ExplainedWorkload, ...]] = ()
-    """The workloads, if the row is about workloads themselves."""
+    """The workloads that lack pods or are stuck, if the row is about those and not about pods."""
 
     @property
     def faulty(self) -> ExplainedWorkload | None:
-        """The first of those."""
+        """The first of `all_faulty`; None if there is none."""
         return next(iter(self.all_faulty), None)
 
     @classmethod
     def joined(cls, rows: Sequence[Self]) -> Self:
-        """Return the first row, with the pods and the workloads of all."""
-        explanations = tuple(each for row in rows for each in row.explanations)
-        waits = (row.waited_seconds for row in rows if row.waited_seconds is not None)
-        shortest = (row.shortest_wait for row in rows if row.shortest_wait is not None)
+        """Merge rows into one: a copy of the first row, with the pods and the workloads of all."""
+        first = rows[0]
+        explanations = tuple(explanation for row in rows for explanation in row.explanations)
+        longest_waits = (row.waited_seconds for row in rows if row.waited_seconds is not None)
+        shortest_waits = (row.shortest_wait for row in rows if row.shortest_wait is not None)
+        all_faulty = tuple(workload for row in rows for workload in row.all_faulty)
         return replace(
-            rows[0],
+            first,
             pod_count=sum(row.pod_count for row in rows),
             owners=tuple(dict.fromkeys(name for row in rows for name in row.owners)),
-            state="" if explanations else rows[0].state,
+            state="" if explanations else first.state,  # the state of Pending pods is empty
             pools=tuple(dict.fromkeys(name for row in rows for name in row.pools)),
             is_old=all(row.is_old for row in rows),
-            waited_seconds=max(waits, default=None),
-            shortest_wait=min(shortest, default=None),
+            waited_seconds=max(longest_waits, default=None),
+            shortest_wait=min(shortest_waits, default=None),
             down=tuple(dict.fromkeys(name for row in rows for name in row.down)),
             explanations=explanations,
-            all_faulty=tuple(each for row in rows for each in row.all_faulty if rows[0].faulty),
+            all_faulty=all_faulty if first.faulty else (),
         )
 
     @property
     def shown_fix(self) -> Fix | None:
-        """The fix to show. That of the first workload is second best if there are several."""
-        return (self.fix_for_all or self.fix) if self.owners[1:] else (self.fix or self.fix_for_all)
+        """The fix to show. With several workloads, a fix that helps them all is preferred."""
+        if len(self.owners) > 1:
+            return self.fix_for_all or self.fix
+        return self.fix or self.fix_for_all
 
     @published
     def message(self) -> str:
@@ -158,67 +173,73 @@ def overview_rows(
     rejected: Iterable[RejectedPods] = (),
     admissions: Iterable[AdmissionExplanation] = (),
 ) -> tuple[OverviewRow, ...]:
-    """Return a row for each cause: for Pending pods, faulty workloads, rejected pods and Kueue."""
-    rows: dict[Hashable, list[OverviewRow]] = {}
-    for row in (
-        *map(_of_pending, explanations),
-        *map(_of_lacking, lacking),
-        *map(_of_rejected, rejected),
-        *map(_of_kueue, admissions),
-    ):
-        rows.setdefault((row.code, row.state, row.cause), []).append(row)
-    return tuple(map(OverviewRow.joined, rows.values()))
+    """Return one row for each cause, in the order in which the causes first occur.
+
+    The arguments are the Pending pods, the workloads that lack pods or are stuck, the pods that a
+    kubelet has rejected, and the workloads that wait for Kueue.
+    """
+    unmerged_rows = (
+        *map(_row_for_pending_pods, explanations),
+        *map(_row_for_faulty_workload, lacking),
+        *map(_row_for_rejected_pods, rejected),
+        *map(_row_for_kueue_admission, admissions),
+    )
+    rows_by_cause: dict[Hashable, list[OverviewRow]] = {}
+    for row in unmerged_rows:
+        rows_by_cause.setdefault((row.code, row.state, row.cause), []).append(row)
+    return tuple(map(OverviewRow.joined, rows_by_cause.values()))
 
 
-def _of_pending(explanation: Explanation) -> OverviewRow:
+def _row_for_pending_pods(explanation: Explanation) -> OverviewRow:
     diagnosis = explanation.diagnosis
     return OverviewRow(
-        diagnosis.code,
-        diagnosis.shared_reason or diagnosis.state,
-        len(explanation.pods),
-        explanation.owners,
-        explanation.pod.key,
-        (diagnosis.shared_cause, explanation.lacking_room),
+        code=diagnosis.code,
+        reason=diagnosis.shared_reason or diagnosis.state,
+        pod_count=len(explanation.pods),
+        owners=explanation.owners,
+        target=explanation.pod.key,
+        cause=(diagnosis.shared_cause, explanation.lacking_room),
         pools=tuple(pool.name for pool in explanation.pools),
         explanations=(explanation,),
     )
 
 
-def _of_kueue(each: AdmissionExplanation) -> OverviewRow:
-    diagnosis = each.diagnosis
-    owners = tuple(ObjectName(*owner) for owner in each.owners)
+def _row_for_kueue_admission(admission: AdmissionExplanation) -> OverviewRow:
+    diagnosis = admission.diagnosis
+    # Workloads with the same cause already share one explanation, so each explanation normally
+    # gets a row of its own. But a broken component, such as Kueue itself, is one cause for all.
+    broken_components = (lead.subject for lead in diagnosis.leads if lead.outlook)
     return OverviewRow(
-        diagnosis.code,
-        diagnosis.shared_reason,
-        each.pod_count,
-        owners,
-        each.target,
-        # Workloads with one cause share their explanation, but a broken Kueue affects all.
-        next((lead.subject for lead in diagnosis.leads if lead.outlook), each.target),
+        code=diagnosis.code,
+        reason=diagnosis.shared_reason,
+        pod_count=admission.pod_count,
+        owners=tuple(ObjectName(*owner) for owner in admission.owners),
+        target=admission.target,
+        cause=next(broken_components, admission.target),
     )
 
 
-def _of_lacking(state: ExplainedWorkload) -> OverviewRow:
-    name = ObjectName(state.kind, state.namespace, state.name)
+def _row_for_faulty_workload(workload: ExplainedWorkload) -> OverviewRow:
+    name = ObjectName(workload.kind, workload.namespace, workload.name)
     return OverviewRow(
-        (state.main_cause or state.diagnosis).code,
-        state.diagnosis.reason,
-        state.missing,
-        (name,),
-        f"{name.kind.lower()}/{name.key}",
-        state.diagnosis.shared_cause,
-        "not created" if state.missing else "stuck",
-        all_faulty=(state,),
+        code=(workload.main_cause or workload.diagnosis).code,
+        reason=workload.diagnosis.reason,
+        pod_count=workload.missing,
+        owners=(name,),
+        target=f"{name.kind.lower()}/{name.key}",
+        cause=workload.diagnosis.shared_cause,
+        state="not created" if workload.missing else "stuck",
+        all_faulty=(workload,),
     )
 
 
-def _of_rejected(group: RejectedPods) -> OverviewRow:
+def _row_for_rejected_pods(group: RejectedPods) -> OverviewRow:
     return OverviewRow(
-        RejectedByKubelet.code,
-        group.message,
-        len(group.pods),
-        group.owners,
-        group.pods[0],
-        group.error,
-        "rejected by the kubelet",
+        code=RejectedByKubelet.code,
+        reason=group.message,
+        pod_count=len(group.pods),
+        owners=group.owners,
+        target=group.pods[0],
+        cause=group.error,
+        state="rejected by the kubelet",
     )

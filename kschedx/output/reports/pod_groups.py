@@ -1,4 +1,10 @@
-"""The reports of `kschedx why` for a PodGroup or a queue."""
+"""The reports of `kschedx why` about a PodGroup, or about a queue of Volcano.
+
+A PodGroup is a set of pods that a batch scheduler starts together or not at all. The answer comes
+from "replaying" that scheduler, which means computing what it would decide now. A "row" is one
+labelled fact of the answer, such as "Needs: 2 cpu". The fields and `@published` properties appear
+in JSON, except for the `Hidden` fields.
+"""
 
 from kschedx.advice.fix import Fix, Fixes, fix_by_number
 from kschedx.base.published import Hidden, published
@@ -14,10 +20,11 @@ class BatchReport(Report, kw_only=True):
     """Base class of the reports on one scheduling cycle of a batch scheduler, such as Volcano."""
 
     gaps: Hidden[tuple[Row, ...]] = ()
-    """The Unsure rows on what the replay assumes or does not simulate."""
+    """Rows with the label Unsure, on what the replay assumes or does not simulate."""
 
     @property
     def basis(self) -> tuple[str, ...]:
+        """Sentences for the footer of --details: the scheduler, and searches that stopped early."""
         return f"Replayed with {self.scheduler_name}.", *self.limits
 
 
@@ -78,41 +85,53 @@ class QueueReport(BatchReport, kw_only=True):
         """The answer in one sentence."""
         count = len(self.groups)
         name = self.queue.name
-        waits = f"{format_count(count, 'PodGroup')} {inflect(count, 'waits', 'wait')}"
-        waits = waits if count else "no PodGroup waits"
+        if count:
+            groups_wait = f"{format_count(count, 'PodGroup')} {inflect(count, 'waits', 'wait')}"
+        else:
+            groups_wait = "no PodGroup waits"
         if self.queue.state != "Open":
-            return f"Queue {name} is {self.queue.state or 'not open'}, and {waits} in it."
+            return f"Queue {name} is {self.queue.state or 'not open'}, and {groups_wait} in it."
         if self.reason:
-            waits = inflect(count, f"PodGroup {self.groups[0].name} waits", waits)
-            return f"In queue {name}, {waits}: {self.reason}."
-        return f"In queue {name}, {waits}{', for different reasons' if count else ''}."
+            if count == 1:
+                groups_wait = f"PodGroup {self.groups[0].name} waits"
+            return f"In queue {name}, {groups_wait}: {self.reason}."
+        if count:
+            return f"In queue {name}, {groups_wait}, for different reasons."
+        return f"In queue {name}, {groups_wait}."
 
     @property
     def reason(self) -> str:
-        """The reason that all waiting PodGroups of an open queue have; empty if there is none."""
+        """The reason that all waiting PodGroups share.
+
+        It is empty if they have no common reason, or if the queue is not open.
+        """
         reasons = {group.reason_in_queue for group in self.groups}
         return reasons.pop() if len(reasons) == 1 and self.queue.state == "Open" else ""
 
     @published
     def rows(self) -> tuple[Row, ...]:
         """How much of its share the queue uses, or else the rows of its only waiting PodGroup."""
-        rows = (self._use,) if len(self.groups) != 1 else self.groups[0].rows
+        rows = self.groups[0].rows if len(self.groups) == 1 else (self._usage_row,)
         return in_label_order((*rows, *self.gaps))
 
     @property
-    def _use(self) -> Row:
-        runs = f"runs {format_count(self.queue.running, 'PodGroup')}"
+    def _usage_row(self) -> Row:
+        """The row on the resource of which the queue uses the largest part of its fair share."""
+        running = format_count(self.queue.running, "PodGroup")
         shares = [
             (resource.allocated / resource.deserved, name, resource.allocated, resource.deserved)
             for name, resource in self.queue.resources.items()
             if resource.deserved
         ]
         if not shares:
-            return Row(Label.QUOTA, f"the queue {runs}")
-        _, name, has, deserved = max(shares)
-        unit = Unit.of(name, deserved, [has])
-        uses = f"uses {unit.number(has)} of its fair share of {unit.amount(deserved)}"
-        return Row(Label.QUOTA, f"the queue {uses}, and {runs}")
+            return Row(Label.QUOTA, f"the queue runs {running}")
+        _, name, allocated, deserved = max(shares)
+        unit = Unit.of(name, deserved, [allocated])
+        return Row(
+            Label.QUOTA,
+            f"the queue uses {unit.number(allocated)} of its fair share of "
+            f"{unit.amount(deserved)}, and runs {running}",
+        )
 
     @published
     def story(self) -> tuple[str, ...]:
@@ -123,7 +142,10 @@ class QueueReport(BatchReport, kw_only=True):
     def outlook(self) -> tuple[str, ...]:
         """A sentence on what happens if nobody acts; empty unless all PodGroups have the same."""
         outlooks = {group.outlook for group in self.groups}
-        return tuple(each.text for each in outlooks if each and len(outlooks) == 1)
+        if len(outlooks) != 1:
+            return ()
+        shared_outlook = outlooks.pop()
+        return (shared_outlook.text,) if shared_outlook else ()
 
     @published
     def finding(self) -> bool:

@@ -1,12 +1,17 @@
-"""The report of `kschedx preempt`, with the dry run of preemption on each node."""
+"""The report of `kschedx preempt`, which answers "would evicting other pods let this pod run?".
 
-from collections.abc import Iterable, Iterator, Sequence
+The "dry run" is the scheduler's test for one pod: on each node, it leaves out the pods of lower
+priority and checks whether the pod then fits. The `outcome` comes from a longer simulation of all
+waiting pods of the workload. The "verdict" is the opening answer, such as "Yes: ..." or "No: ...".
+The fields and `@published` properties appear in JSON, except for the `Hidden` fields.
+"""
+
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 from kschedx.advice.edits.priority import RaisePriority
 from kschedx.advice.fix import Fix, Fixes, fix_by_number
 from kschedx.base.published import Hidden, NodeNames, published
-from kschedx.base.record import Record
 from kschedx.base.words import (
     begin_sentence,
     best_names,
@@ -17,44 +22,27 @@ from kschedx.base.words import (
     join_names,
 )
 from kschedx.diagnosis.explain.history.change import RecentChange
-from kschedx.diagnosis.explain.rejections.blockers import ReportedCause, causes_of, unchecked_causes
 from kschedx.diagnosis.explain.reported.placement import Nomination
 from kschedx.diagnosis.explain.topic import Topic, TopicParagraph
 from kschedx.diagnosis.rows.outcomes import scheduled_pods
 from kschedx.diagnosis.rows.row import Row, in_label_order
 from kschedx.model.cluster.names import relative_name
-from kschedx.model.cluster.references import ObjectName, PodReference
+from kschedx.model.cluster.references import ObjectName
 from kschedx.output.reports.admission import AdmissionExplanation, QuotaHolder
-from kschedx.output.reports.candidates import RankedCandidate, Shortlist, may_nominate
+from kschedx.output.reports.candidates import RankedCandidate, Shortlist
+from kschedx.output.reports.rejected_nodes import (
+    RejectedNodes,
+    rejected_node_paragraphs,
+)
 from kschedx.output.reports.report import PodReport, not_replayed
 from kschedx.output.reports.victims import EvictedPod, HigherPriority, RecordedVictim
-from kschedx.replay.engine.attempt import Attempt, Preemption
-from kschedx.replay.engine.causes.cause import FilterResult
-from kschedx.replay.engine.causes.room import NO_DEVICES_CODE
-from kschedx.replay.engine.traces import NodeTrace
 from kschedx.replay.simulate.effect import Effect
 from kschedx.replay.simulate.outcome import Outcome
 
 COMPARISON: Final = "Compared from left to right; the first difference decides"
+"""The heading of the table that compares the candidate nodes."""
 CRITERIA: Final = ("PDB violations", "top priority", "sum, each + 2^31", "pods", "latest start")
-_MAX_GROUPS: Final = 6
-
-
-class RejectedNodes(Record):
-    """Nodes that reject the pod for the same causes."""
-
-    nodes: NodeNames
-    causes: tuple[ReportedCause, ...]
-    """The reasons why these nodes reject the pod.
-
-    Details, such as the free amount of a resource, describe only the first of the nodes.
-    """
-
-    @property
-    def text(self) -> str:
-        """The causes as text, such as "needs 3 cpu, 1 of 1 free on n1"."""
-        causes = "; ".join(cause.message for cause in self.causes)
-        return f"{causes} on {self.nodes[0]}" if len(self.nodes) > 1 else causes
+"""The column headers for the criteria by which the scheduler picks a node, in its order."""
 
 
 class PreemptReport(PodReport, kw_only=True):
@@ -72,6 +60,7 @@ class PreemptReport(PodReport, kw_only=True):
     ineligible_reason: str = ""
     """The scheduler's reason why the pod may not preempt other pods."""
     ineligible_cause: Hidden[str] = ""
+    """Why the pod may not preempt, as the words that follow "because of" in the verdict."""
     tried: NodeNames = ()
     """Nodes on which evictions were tried."""
     not_helpful: tuple[RejectedNodes, ...] = ()
@@ -107,7 +96,7 @@ class PreemptReport(PodReport, kw_only=True):
     diagnosis: str = ""
     """The reason why the pod fits no node, as `why` words it; empty if the pod fits."""
     changes: tuple[RecentChange, ...] = ()
-    """The recent changes that are to blame for that; empty if none stands out."""
+    """The recent changes that keep the pod from fitting a node; empty if none stands out."""
     admission: AdmissionExplanation | None = None
     """Kueue's decision, if the pod or its workload waits for admission; otherwise null.
 
@@ -116,7 +105,7 @@ class PreemptReport(PodReport, kw_only=True):
     priority_class: str = ""
     """The pod's PriorityClass, or the one that is assumed; empty if it has none."""
     is_class_assumed: bool = False
-    """Whether `priorityClass` is that of --priority-class."""
+    """Whether `priorityClass` comes from the option --priority-class."""
     outcome: Outcome | None = None
     """How far the pod's whole workload gets with `priorityClass`; null if that was not simulated.
 
@@ -127,12 +116,13 @@ class PreemptReport(PodReport, kw_only=True):
     no_priority_helps: bool = False
     """Whether the pod would not preempt even with the highest priority that users may give it."""
     recorded_victims: tuple[RecordedVictim, ...] | None = None
-    """The workloads whose pods it has preempted, as events record; null if it has a Pending pod.
+    """The workloads whose pods the workload asked about has preempted, as events record it.
 
-    Without a Pending pod, nothing is replayed, and `pod` has the name of the workload.
+    Null if that workload has a Pending pod. Without one, nothing is replayed, and `pod` has the
+    name of the workload.
     """
     left_short: Hidden[tuple[Effect, ...]] = ()
-    """The effects on the workloads to which the evictions would move the problem."""
+    """The effects on other workloads that would lack pods after the evictions."""
     nomination: Nomination | None = None
     """The node for which the pod has preempted others already; null if there is none."""
     fixes: Fixes | None = None
@@ -140,7 +130,7 @@ class PreemptReport(PodReport, kw_only=True):
     rows: tuple[Row, ...] = ()
     """The facts that decide, and the victims at the pod's own priority."""
     priority_rows: Hidden[tuple[Row, ...]] = ()
-    """The victims at an assumed or a higher priority. The fix for that priority has them too."""
+    """The labelled facts on the victims at an assumed or a higher priority."""
     outlook: tuple[str, ...] = ()
     """A sentence on what happens if nobody acts; empty if unknown, or if a class is assumed."""
     needs_system_class: Hidden[bool] = False
@@ -148,15 +138,15 @@ class PreemptReport(PodReport, kw_only=True):
     workload: Hidden[ObjectName | None] = None
     """The pod's workload; None if the verdict names the pod itself."""
     partner: Hidden[str] = ""
-    """The workload that the pod's affinity needs, if preemption fails as it would evict that."""
+    """The workload that the pod's affinity needs, if preemption fails by evicting that too."""
     too_small: Hidden[tuple[str, ...]] = ()
     """The resources of which all nodes with possible victims have too little, even when empty."""
     place: Hidden[str] = ""
-    """The pools of `usable`, such as "pool general"; empty in a small cluster."""
+    """Where the nodes in `usable` are, such as "pool general"; empty in a small cluster."""
     error: Hidden[str] = ""
     """The error with which the scheduler gives up on the pod; empty if there is none."""
     usable: Hidden[tuple[str, ...]] = ()
-    """The nodes that the pod's fixed rules allow, or else those that come closest."""
+    """The nodes that permanent rules, such as a node selector, allow; or else the closest ones."""
 
     @property
     def solved(self) -> bool:
@@ -172,17 +162,22 @@ class PreemptReport(PodReport, kw_only=True):
 
     @property
     def _gets_node(self) -> bool:
+        """Whether the dry run surely finds a node for the pod, with or without evictions."""
         return bool(self.winners or (self.nominated and self.enabled)) and not self.undecided_by
 
     @property
     def helps_only_some(self) -> bool:
-        """Whether this pod gets a node, and others of its workload may not."""
+        """Whether this pod gets a node, while other waiting pods of its workload may not."""
         outcome = self.outcome if self._gets_node else None
         return outcome is not None and not outcome.not_checked and outcome.placed < outcome.waiting
 
     @property
     def outcome_of_evictions(self) -> Outcome | None:
-        """The outcome that has the victims, if need be that of a higher priority."""
+        """The simulation in which the evictions happen, at `higher_priority` if that is set.
+
+        It is None if nothing was simulated, or if the pod has no way to a node: no higher priority,
+        no node in the dry run, and no preemption under way.
+        """
         if self.higher_priority is not None:
             return self.higher_priority.outcome
         return self.outcome if self._gets_node or self.under_way else None
@@ -194,13 +189,13 @@ class PreemptReport(PodReport, kw_only=True):
 
     @property
     def may_need_priority(self) -> bool:
-        """Whether the pod gets no node, and it is known what another priority would change."""
+        """Whether the pod gets no node, and it makes sense to try a higher priority."""
         is_unknown = self.not_checked or self.undecided_by or self.error or not self.enabled
         return not (self.winners or self.nominated or self.held or self.under_way or is_unknown)
 
     @property
     def victims(self) -> tuple[EvictedPod, ...]:
-        """The victims of the dry run for one pod, if need be with a higher priority."""
+        """The victims of the dry run for one pod, at `higher_priority` if that is set."""
         return self.higher_priority.evicted if self.higher_priority else self.evicted
 
     def fix(self, number: int) -> Fix:
@@ -211,16 +206,19 @@ class PreemptReport(PodReport, kw_only=True):
     def message(self) -> str:
         """The verdict, whose first sentence has the answer, such as "Yes" or "Not needed"."""
         if self.admission is not None:
-            return self._about_kueue(self.admission)
+            return self._verdict_for_kueue(self.admission)
         if self.recorded_victims is not None:
-            return self._without_pending_pod(self.recorded_victims)
-        return self._if_not_tried() or (self._if_it_fits() if self._gets_node else self._if_not())
+            return self._verdict_without_pending_pod(self.recorded_victims)
+        if verdict := self._verdict_without_dry_run():
+            return verdict
+        return self._verdict_with_node() if self._gets_node else self._verdict_without_node()
 
     @property
     def _subject(self) -> str:
+        """The subject of the verdict: the workload, or else the pod."""
         return str(self.workload or f"pod {self.pod.key}")
 
-    def _without_pending_pod(self, victims: Sequence[RecordedVictim]) -> str:
+    def _verdict_without_pending_pod(self, victims: Sequence[RecordedVictim]) -> str:
         state = f"{self._subject} has no Pending pod"
         if not victims:
             return f"{state}, and kschedx found no record that it has preempted one."
@@ -230,7 +228,7 @@ class PreemptReport(PodReport, kw_only=True):
 
     @property
     def _moved_problem(self) -> str:
-        """Words such as "the outage to shop/cart", for the workloads of `left_short`."""
+        """What the evictions move to other workloads, such as "the outage to shop/cart"."""
         down = [effect for effect in self.left_short if effect.ends_down]
         others = [effect for effect in self.left_short if not effect.ends_down]
         names = join_few_names([effect.workload.key for effect in (*down, *others)])
@@ -243,97 +241,114 @@ class PreemptReport(PodReport, kw_only=True):
         has_pending = outcome is not None and outcome.harm.fewest_pending > 0
         return has_pending or any(effect.is_surely_short for effect in self.left_short)
 
-    def _if_not_tried(self) -> str:
-        """Return the verdict if no dry run decides; otherwise ""."""
+    def _verdict_without_dry_run(self) -> str:
+        """Return the verdict if something other than the dry run decides it; otherwise ""."""
         if self.held or self.error or not self.node_count:
             return f"No: preemption cannot help {self._subject}, as {self.diagnosis}."
         if self.not_checked:
             return f"Not known: some rules for {self._subject} could not be checked."
-        if (waits := self.under_way) is not None and (waits.fits_after or not self._gets_node):
-            count = len(waits.victims)
-            has = f"{self._subject} has preempted {format_count(count, 'pod')} on {waits.node}"
-            if not waits.fits_after:
-                return f"No: {has}, but that is not enough."
-            return f"Yes: {has}, and waits for {inflect(count, 'it', 'them')} to stop."
+        nomination = self.under_way
+        if nomination is not None and (nomination.fits_after or not self._gets_node):
+            count = len(nomination.victims)
+            pods = format_count(count, "pod")
+            has_preempted = f"{self._subject} has preempted {pods} on {nomination.node}"
+            if not nomination.fits_after:
+                return f"No: {has_preempted}, but that is not enough."
+            return f"Yes: {has_preempted}, and waits for {inflect(count, 'it', 'them')} to stop."
         if not self.eligible:
             return f"No: {self._subject} may not preempt, because of {self.ineligible_cause}."
         if self.undecided_by:
             return f"Not known: {not_replayed(self.undecided_by)}, and may reject {self._subject}."
         return ""
 
-    def _if_it_fits(self) -> str:
+    def _verdict_with_node(self) -> str:
         """Return the verdict if the pod gets a node in the dry run, with or without evictions."""
-        assumed = f"with PriorityClass {self._priority}, " if self.is_class_assumed else ""
+        assumed = f"with PriorityClass {self._priority_text}, " if self.is_class_assumed else ""
         subject = f"{assumed}{self._subject}"
         outcome = self.outcome if self.outcome and not self.outcome.not_checked else None
+        # This pod may fit as it is, while other pods of its workload still have to evict.
+        # `harm.most` is the largest number of victims in any simulated order of events.
         if self.winners and not (outcome and outcome.harm.most):
             if outcome and self.helps_only_some:
-                return f"No: {subject} would evict nothing, and {_progress(outcome)}."
+                return f"No: {subject} would evict nothing, and {_describe_progress(outcome)}."
             return f"Not needed: {subject} {self.dry_run_result}."
         if outcome is None:
             return f"Yes: {subject} {self.dry_run_result}."
-        evicts = f"{subject} would evict {_victim_count(outcome, self.nominated)}"
+        would_evict = f"{subject} would evict {_describe_victims(outcome, self.nominated)}"
         if not self.helps_only_some:
-            is_plain = outcome.waiting <= 1 and outcome.harm.most
-            result = evicts if is_plain else f"{evicts}, and {_progress(outcome)}"
-            return f"{self._with_price('Yes')}: {result}."
+            answer = self._with_harm_warning("Yes")
+            if outcome.waiting <= 1 and outcome.harm.most:
+                return f"{answer}: {would_evict}."  # "Yes" implies that the only pod is scheduled
+            return f"{answer}: {would_evict}, and {_describe_progress(outcome)}."
+        # Some pods may keep waiting. `best` is the outcome of the most favourable order of events.
         if not outcome.best.placed:
-            return f"No: {evicts}, but {_progress(outcome)}."
+            return f"No: {would_evict}, but {_describe_progress(outcome)}."
         answer = "Only in part" if outcome.best.placed < outcome.waiting else "Perhaps"
-        return f"{self._with_price(answer)}: {evicts}, and {_progress(outcome)}."
+        return (
+            f"{self._with_harm_warning(answer)}: {would_evict}, and {_describe_progress(outcome)}."
+        )
 
-    def _with_price(self, answer: str) -> str:
-        """Return an answer such as "Yes", and say so if the evictions move the problem."""
+    def _with_harm_warning(self, answer: str) -> str:
+        """Return an answer such as "Yes", with a warning if the evictions leave others short."""
         if not self.left_short:
             return answer
         moves = "moves" if self._surely_moves_problem else "may move"
         return f"{answer}, but that {moves} {self._moved_problem}"
 
-    def _if_not(self) -> str:
+    def _verdict_without_node(self) -> str:
         """Return the verdict if the dry run finds no node."""
         if not self.enabled:
             return f"No: {self._subject} cannot preempt, as the scheduler's profile disables that."
         if self.no_priority_helps and not self.needs_system_class:
             scope = "" if self.too_small else " at any priority"
-            return f"No: preemption cannot help {self._subject}{scope}, as {self._obstacle()}."
-        at = "with PriorityClass" if self.is_class_assumed else "at its priority,"
-        cannot = f"{self._subject} cannot evict anything {at} {self._priority}"
+            obstacle = self._describe_obstacle()
+            return f"No: preemption cannot help {self._subject}{scope}, as {obstacle}."
+        preposition = "with PriorityClass" if self.is_class_assumed else "at its priority,"
+        cannot_evict = f"{self._subject} cannot evict anything {preposition} {self._priority_text}"
         higher = self.higher_priority
-        fixes = self.fixes.items if self.fixes else ()
         if higher and self.left_short:
             moves = "would only move" if self._surely_moves_problem else "may only move"
-            return f"A higher priority {moves} {self._moved_problem}. {begin_sentence(cannot)}"
-        offered = (fix for fix in fixes if not fix.is_detail)
-        if higher and any(isinstance(fix.edits[0], RaisePriority) for fix in offered):
-            return f"Only with a higher priority: {cannot}. With {higher.words} it could."
-        return f"No: {cannot}. {begin_sentence(self._obstacle())}"
+            return (
+                f"A higher priority {moves} {self._moved_problem}. {begin_sentence(cannot_evict)}"
+            )
+        fixes = self.fixes.items if self.fixes else ()
+        shown_fixes = (fix for fix in fixes if not fix.is_detail)
+        if higher and any(isinstance(fix.edits[0], RaisePriority) for fix in shown_fixes):
+            return f"Only with a higher priority: {cannot_evict}. With {higher.words} it could."
+        return f"No: {cannot_evict}. {begin_sentence(self._describe_obstacle())}"
 
-    def _about_kueue(self, queued: AdmissionExplanation) -> str:
-        name = queued.subject or queued.workloads[0]
-        if queued.evicts:
-            victims = join_few_names([self._holder(each) for each in queued.evicts])
-            has_evicted = queued.diagnosis.code == "victims-not-leaving"
+    def _verdict_for_kueue(self, admission: AdmissionExplanation) -> str:
+        """Return the verdict for a job that waits for Kueue, which then decides whom to evict."""
+        name = admission.subject or admission.workloads[0]
+        if admission.evicts:
+            victims = join_few_names([self._holder_name(holder) for holder in admission.evicts])
+            has_evicted = admission.diagnosis.code == "victims-not-leaving"
             evicts = "has evicted" if has_evicted else "would evict"
             return f"Yes: Kueue {evicts} {victims} for {name}."
-        if not queued.replayed_with or queued.diagnosis.code == "admission-not-checked":
-            return f"Not known: {queued.message}"
-        answer = "No" if queued.finding else "Not needed"
-        return f"{answer}: Kueue would evict nothing for {name}, as {queued.diagnosis.reason}."
+        if not admission.replayed_with or admission.diagnosis.code == "admission-not-checked":
+            return f"Not known: {admission.message}"
+        answer = "No" if admission.finding else "Not needed"
+        return f"{answer}: Kueue would evict nothing for {name}, as {admission.diagnosis.reason}."
 
     @property
-    def _priority(self) -> str:
+    def _priority_text(self) -> str:
         value = self.pod.priority
         return f"{self.priority_class} ({value})" if self.priority_class else str(value)
 
-    def _holder(self, holder: QuotaHolder) -> str:
+    def _holder_name(self, holder: QuotaHolder) -> str:
+        """Return the holder's kind and name. The namespace is left out if it is the pod's."""
         owner = holder.owner
-        return f"{owner.kind} {self._name(f'{owner.namespace}/{owner.name}')}"
+        name = relative_name(f"{owner.namespace}/{owner.name}", self.pod.namespace)
+        return f"{owner.kind} {name}"
 
     @property
     def evicted_workloads(self) -> tuple[tuple[str, str, str], ...]:
         """The priority, name and ClusterQueue of each workload that Kueue evicts."""
         victims = self.admission.evicts if self.admission is not None else ()
-        return tuple((str(v.priority), self._holder(v), v.cluster_queue) for v in victims)
+        return tuple(
+            (str(victim.priority), self._holder_name(victim), victim.cluster_queue)
+            for victim in victims
+        )
 
     def figures(self, candidate: RankedCandidate) -> tuple[str, ...]:
         """Return a candidate's value for each of the `CRITERIA`."""
@@ -343,11 +358,11 @@ class PreemptReport(PodReport, kw_only=True):
 
     @property
     def obstacle_is_diagnosis(self) -> bool:
-        """Whether evictions fail for the very reason for which the pod has no node."""
-        has_other = self.needs_system_class or self.partner or self.too_small
-        return self.no_priority_helps and not has_other
+        """Whether evictions fail for the same reason that `diagnosis` gives for the Pending pod."""
+        has_other_obstacle = self.needs_system_class or self.partner or self.too_small
+        return self.no_priority_helps and not has_other_obstacle
 
-    def _obstacle(self) -> str:
+    def _describe_obstacle(self) -> str:
         """Return why preemption does not help, such as "no pod on n1 has a lower priority".
 
         Only the nodes in `usable` count, such as those that the pod's node selector allows.
@@ -356,14 +371,16 @@ class PreemptReport(PodReport, kw_only=True):
         if self.partner:
             return f"its pod affinity needs {self.partner}, which preemption would evict too"
         if self.too_small:
-            lack = f"too little {join_names(self.too_small)} for it, even when empty"
-            return f"the nodes with pods of lower priority have {lack}"
+            return (
+                "the nodes with pods of lower priority have too little "
+                f"{join_names(self.too_small)} for it, even when empty"
+            )
         if self.obstacle_is_diagnosis:
             return self.diagnosis
         if any(usable.intersection(group.nodes) for group in self.still_rejected):
             return "it would not fit even without all pods of lower priority"
         if nodes := [name for name in self.nothing_to_evict if name in usable]:
-            where = f"in {self.place}" if self.place and nodes[1:] else _on_nodes(nodes)
+            where = f"in {self.place}" if self.place and len(nodes) > 1 else _on_nodes(nodes)
             return f"no pod {where} has a lower priority"
         return self.diagnosis
 
@@ -378,9 +395,6 @@ class PreemptReport(PodReport, kw_only=True):
         pods = format_count(len(self.candidates[0].victims), "pod")
         return f"would evict {pods} on {best_names(self.nominated)}"
 
-    def _name(self, key: str) -> str:
-        return relative_name(key, self.pod.namespace)
-
     @published
     def story(self) -> tuple[str, ...]:
         """The rows as plain lines, with those on an assumed or a higher priority."""
@@ -393,29 +407,29 @@ class PreemptReport(PodReport, kw_only=True):
         """The disruption budgets that the evictions for one pod break."""
         if self.higher_priority is not None:
             return self.higher_priority.budgets_violated
-        victims = (victim for best in self.candidates[:1] for victim in best.victims)
-        return tuple(sorted({key for each in victims for key in each.budgets_violated}))
+        victims = self.candidates[0].victims if self.candidates else ()
+        return tuple(sorted({key for victim in victims for key in victim.budgets_violated}))
 
     def dry_run(self) -> Iterator[TopicParagraph]:
+        """Yield paragraphs on the nodes that were tried, and on why evictions do not help there."""
         if self.unchecked:
             yield Topic.NOT_CHECKED, "; ".join(cause.message for cause in self.unchecked)
-        if self.winners or self.held or self.not_checked or not (self.eligible and self.node_count):
-            return
-        if not self.has_pending_pod:
-            return
+        may_preempt = self.eligible and self.node_count and self.has_pending_pod
+        if self.winners or self.held or self.not_checked or not may_preempt:
+            return  # there was no dry run
         yield (
             Topic.TRIED,
             f"{len(self.tried)} of {format_count(self.node_count, 'node')}, without the pods of "
             f"priority below {self.pod.priority}",
         )
-        yield from _groups(Topic.NO_HELP, "", self.not_helpful)
+        yield from rejected_node_paragraphs(Topic.NO_HELP, "", self.not_helpful)
         if self.nothing_to_evict:
             verb = inflect(len(self.nothing_to_evict), "has", "have")
             yield (
                 Topic.NO_VICTIMS,
                 f"{join_names(self.nothing_to_evict)} {verb} no pods of lower priority",
             )
-        yield from _groups(Topic.STILL_REJECTED, "even then ", self.still_rejected)
+        yield from rejected_node_paragraphs(Topic.STILL_REJECTED, "even then ", self.still_rejected)
 
     def consequences(self) -> Iterator[TopicParagraph]:
         """Yield paragraphs on why the node was chosen, what happens next, and what is uncertain."""
@@ -423,43 +437,45 @@ class PreemptReport(PodReport, kw_only=True):
             yield Topic.DECIDED_BY, self.decided_by
         elif len(self.candidates) == 1:
             yield Topic.DECIDED_BY, "there is only one candidate"
-        yield from self._ties()
-        for pod in self.evicted if self.outcome is None or self.outcome.waiting <= 1 else ():
-            yield Topic.THEN, pod.message
+        yield from self._tie_paragraphs()
+        # `evicted` is for one pod, so it tells the whole story only if no other pod waits.
+        if self.outcome is None or self.outcome.waiting <= 1:
+            yield from ((Topic.THEN, pod.message) for pod in self.evicted)
         if self.candidates and not self.budgets_read:
-            yield (
-                Topic.BUDGETS,
-                "not read, so the real scheduler may choose another node",
-            )
+            yield Topic.BUDGETS, "not read, so the real scheduler may choose another node"
         if self.shortlist is not None:
-            yield Topic.SHORTLIST, self._about_shortlist(self.shortlist)
+            yield Topic.SHORTLIST, self._describe_shortlist(self.shortlist)
         if self.scheduler_message:
             yield Topic.SCHEDULER, self.scheduler_message
         yield from self.ignored_field_paragraphs()
         if self.undecided_by:
             yield Topic.NOT_REPLAYED, ", ".join(self.undecided_by)
-        others = [name for name in self.not_modelled if name not in self.undecided_by]
-        if others:
-            yield Topic.NOT_REPLAYED, f"{', '.join(others)}: {self._influence()}"
+        minor_plugins = [name for name in self.not_modelled if name not in self.undecided_by]
+        if minor_plugins:
+            yield (
+                Topic.NOT_REPLAYED,
+                f"{', '.join(minor_plugins)}: {self._describe_plugin_influence()}",
+            )
 
-    def _ties(self) -> Iterator[TopicParagraph]:
+    def _tie_paragraphs(self) -> Iterator[TopicParagraph]:
+        """Yield paragraphs on equally good nodes and victims, among which the choice is open."""
         if len(self.nominated) > 1:
             yield Topic.TIE, "by every criterion; the scheduler picks any of them"
-        equals = self.candidates[0].equals if self.candidates else ()
-        if equals:
-            names = join_names([pod.key for pod in equals])
+        equivalent_victims = self.candidates[0].equals if self.candidates else ()
+        if equivalent_victims:
+            names = join_names([pod.key for pod in equivalent_victims])
             yield Topic.OPEN, f"{names} may be evicted instead: equal priority and start time"
 
-    def _about_shortlist(self, shortlist: Shortlist) -> str:
-        stops = f"the scheduler compares only {shortlist.size} candidates, from a random start"
-        best = set(self.nominated)
-        others = [name for name in shortlist.may_nominate if name not in best]
-        if others:
-            return f"{stops}, so it may choose {join_names(others, 'or')} instead"
-        same = "one of these" if len(self.nominated) > 1 else self.nominated[0]
-        return f"{stops}, but always finds {same}"
+    def _describe_shortlist(self, shortlist: Shortlist) -> str:
+        limit = f"the scheduler compares only {shortlist.size} candidates, from a random start"
+        best_nodes = set(self.nominated)
+        other_nodes = [name for name in shortlist.may_nominate if name not in best_nodes]
+        if other_nodes:
+            return f"{limit}, so it may choose {join_names(other_nodes, 'or')} instead"
+        best = "one of these" if len(self.nominated) > 1 else self.nominated[0]
+        return f"{limit}, but always finds {best}"
 
-    def _influence(self) -> str:
+    def _describe_plugin_influence(self) -> str:
         """Return a phrase on how plugins that kschedx does not replay could change the result."""
         if self.nominated:
             return "may affect what happens after the evictions, not who is evicted"
@@ -469,103 +485,24 @@ class PreemptReport(PodReport, kw_only=True):
 
 
 def _on_nodes(nodes: Sequence[str]) -> str:
-    return f"on the {len(nodes)} nodes that it may use" if nodes[1:] else f"on {nodes[0]}"
+    """Return "on n1" for one node, or words such as "on the 3 nodes that it may use"."""
+    return f"on the {len(nodes)} nodes that it may use" if len(nodes) > 1 else f"on {nodes[0]}"
 
 
-def _victim_count(outcome: Outcome, nominated: Sequence[str]) -> str:
-    """Return words such as "2 or 3 pods", with the node if it is the same in every order."""
+def _describe_victims(outcome: Outcome, nominated: Sequence[str]) -> str:
+    """Return words such as "2 or 3 pods", with their node if no order of events changes it."""
     harm = outcome.harm
     nodes = outcome.victim_nodes
     if not harm.most:
         return "no running pod"
     pods = format_range(harm.fewest, harm.most, format_count(harm.most, "pod"))
     is_one_node = len(nodes) == 1 and outcome.harm_range is None and not outcome.evicted_instead
-    if is_one_node and nodes[0] in nominated:  # the scheduler may choose any of these
+    if is_one_node and nodes[0] in nominated:  # the scheduler may choose any nominated node
         return f"{pods} on {best_names(nominated)}"
     return f"{pods} on {nodes[0]}" if is_one_node else pods
 
 
-def _progress(outcome: Outcome) -> str:
+def _describe_progress(outcome: Outcome) -> str:
+    """Return a clause on how many of the waiting pods get a node."""
     is_futile = outcome.waiting and not outcome.best.placed
     return "no waiting pod is scheduled" if is_futile else scheduled_pods(outcome)
-
-
-def _groups(
-    heading: Topic, before: str, groups: Sequence[RejectedNodes]
-) -> Iterator[TopicParagraph]:
-    for group in groups[:_MAX_GROUPS]:
-        yield heading, f"{join_names(group.nodes)}: {before}{group.text}"
-    left = sum(len(group.nodes) for group in groups[_MAX_GROUPS:])
-    if left:
-        yield heading, f"and {format_count(left, 'more node')}"
-
-
-def dry_run_report(
-    attempt: Attempt,
-    *,
-    version_assumed: bool,
-    not_modelled: tuple[str, ...],
-    evicted: tuple[EvictedPod, ...],
-    budgets_read: bool,
-) -> PreemptReport:
-    """Build the part of the report that one scheduling attempt gives.
-
-    The report lists no evictions if the pod already fits a node or could not be checked.
-    """
-    preemption = attempt.preemption
-    dry_run = preemption or Preemption(eligible=True, undecided_by=attempt.may_reject)
-    rejection = attempt.held if preemption is None else attempt.prefilter
-    ranked = [
-        RankedCandidate.of(candidate, chosen=candidate.node in dry_run.best)
-        for candidate in dry_run.candidates.values()
-    ]
-    ranked.sort(key=lambda candidate: (*(-figure for figure in candidate.rank), candidate.node))
-    shortlist = None
-    if dry_run.max_candidates is not None:
-        names = may_nominate(dry_run.tried_nodes, ranked, dry_run.max_candidates)
-        shortlist = Shortlist(dry_run.max_candidates, len(dry_run.tried_nodes), names)
-    return PreemptReport(
-        scheduler=attempt.scheduler,
-        version_assumed=version_assumed,
-        pod=PodReference.of(attempt.pod.pod),
-        node_count=attempt.node_count,
-        winners=attempt.winners,
-        held=causes_of([rejection]) if rejection is not None else (),
-        unchecked=unchecked_causes(attempt) if preemption is None else (),
-        not_modelled=not_modelled,
-        unknown_fields=attempt.unknown_fields,
-        scheduler_message=attempt.message,
-        error=attempt.error if preemption is None else "",
-        not_checked=preemption is None and attempt.outcome is FilterResult.NOT_CHECKED,
-        enabled=dry_run.enabled,
-        eligible=dry_run.eligible,
-        ineligible_reason=dry_run.ineligible_reason,
-        ineligible_cause=dry_run.ineligible_cause,
-        tried=dry_run.tried_nodes,
-        not_helpful=_group_by_causes(
-            attempt.traces[name] for name in dry_run.not_helpful if name in attempt.traces
-        )
-        if rejection is None
-        else (),
-        nothing_to_evict=dry_run.no_victims,
-        still_rejected=_group_by_causes(dry_run.still_rejected.values()),
-        candidates=tuple(ranked),
-        nominated=dry_run.best,
-        decided_by=dry_run.decided_by,
-        evicted=evicted,
-        shortlist=shortlist,
-        budgets_read=budgets_read,
-        undecided_by=dry_run.undecided_by,
-    )
-
-
-def _group_by_causes(traces: Iterable[NodeTrace]) -> tuple[RejectedNodes, ...]:
-    """Group the nodes that reject the pod for the same causes, the largest group first."""
-    groups: dict[object, tuple[list[str], tuple[ReportedCause, ...]]] = {}
-    for trace in traces:
-        causes = causes_of(trace.verdicts)
-        # Different problems with devices stay apart.
-        key = tuple((c.code, c.subject, c.code == NO_DEVICES_CODE and c.message) for c in causes)
-        groups.setdefault(key, ([], causes))[0].append(trace.node)
-    rejected = [RejectedNodes(tuple(nodes), causes) for nodes, causes in groups.values()]
-    return tuple(sorted(rejected, key=lambda group: (-len(group.nodes), group.nodes)))

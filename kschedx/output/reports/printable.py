@@ -1,4 +1,8 @@
-"""Makes control characters in a report visible, for all formats that people read."""
+"""Makes control characters in a report visible, for all formats that people read.
+
+An object's name or an event's message could otherwise send escape sequences to the terminal. A
+report is an immutable tree of records, so `replace_parts` copies the parts that have to change.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +16,8 @@ from kschedx.base.words import printable
 
 Value = TypeVar("Value")
 Part = TypeVar("Part")
-_PLAIN: Final = frozenset({type(None), bool, int, float})
+_SCALAR_TYPES: Final = frozenset({type(None), bool, int, float})
+"""The types whose values are always returned unchanged."""
 
 
 def printable_report(report: Value) -> Value:
@@ -26,30 +31,33 @@ def printable_report(report: Value) -> Value:
 
 def replace_parts(report: Value, kind: type[Part], change: Callable[[Part], Part]) -> Value:
     """Return the report with `change` applied to every value of type `kind`, at any depth."""
-    unchanged: set[str] = set()
+    unchanged_texts: set[str] = set()
 
     def apply_change(value: Any) -> Any:
         """Apply the change recursively. Return the same object if nothing in it changes."""
-        if type(value) in _PLAIN or isinstance(value, enum.Enum):
+        if type(value) in _SCALAR_TYPES or isinstance(value, enum.Enum):
             return value
         if isinstance(value, kind):
             return change(value)
         if isinstance(value, Record):
             fields = ((name, getattr(value, name)) for name in value.__struct_fields__)
-            new = {name: after for name, old in fields if (after := apply_change(old)) is not old}
-            return replace(value, **new) if new else value
+            changed = {name: new for name, old in fields if (new := apply_change(old)) is not old}
+            return replace(value, **changed) if changed else value
         if isinstance(value, Mapping):
             items = {apply_change(key): apply_change(item) for key, item in value.items()}
             return value if items == value else items
         if isinstance(value, tuple | list | frozenset):
-            # The same thousands of node names recur in every group of pods.
-            with suppress(TypeError):  # a part is not hashable
-                if type(next(iter(value), "")) is str and unchanged.issuperset(value):
+            # The same thousands of node names recur in every group of pods, so skip a collection
+            # whose texts are all known to stay as they are.
+            with suppress(TypeError):  # an item is not hashable
+                begins_with_text = type(next(iter(value), "")) is str
+                if begins_with_text and unchanged_texts.issuperset(value):
                     return value
             parts = list(map(apply_change, value))
             if parts == list(value):
-                unchanged.update(part for part in parts if type(part) is str)
+                unchanged_texts.update(part for part in parts if type(part) is str)
                 return value
+            # A named tuple is built with `_make`, because its constructor takes no iterable.
             return value._make(parts) if hasattr(value, "_make") else type(value)(parts)
         return value
 

@@ -1,4 +1,9 @@
-"""The report of `kschedx queues`, with each queue's share, usage and PodGroups."""
+"""The report of `kschedx queues`, which shows how batch queues share the cluster.
+
+It covers two products. `QueueRow` and `QueueResource` describe the queues of Volcano, with their
+fair shares and PodGroups. `ClusterQueueRow` and `FlavorQuota` describe the ClusterQueues of Kueue,
+with their quotas. The fields and `@published` properties appear in JSON.
+"""
 
 from collections.abc import Mapping
 from typing import Self
@@ -11,6 +16,7 @@ from kschedx.output.reports.report import Report
 from kschedx.replay.engine.batch import QueueState
 
 _PODS = "pods"
+"""The resource that counts pods. The report leaves it out of a queue's resources."""
 
 
 class QueueResource(Record):
@@ -42,6 +48,20 @@ class QueueResource(Record):
         return tuple("" if amount is None else show(resource, amount) for amount in amounts)
 
 
+def _queue_resource(queue: QueueState, resource: str) -> QueueResource:
+    """Collect the queue's amounts of one resource."""
+    allocated = queue.allocated.get(resource, 0)
+    limit = queue.limit.get(resource)
+    return QueueResource(
+        allocated=allocated,
+        requested=queue.request.get(resource, 0),
+        deserved=None if queue.deserved is None else queue.deserved.get(resource, 0),
+        capability=(queue.capability or {}).get(resource),
+        at_most=queue.at_most.get(resource),
+        may_take=None if limit is None else max(0, limit - allocated),
+    )
+
+
 class QueueRow(Record):
     """The settings, resource usage and PodGroups of one queue."""
 
@@ -66,32 +86,28 @@ class QueueRow(Record):
     @classmethod
     def of(cls, queue: QueueState) -> Self:
         """Build the row from a queue's state in a scheduling session."""
-        kinds = (queue.allocated, queue.request, queue.deserved or {}, queue.capability or {})
-        names = sorted({name for amounts in kinds for name in amounts if amounts[name]} - {_PODS})
+        resource_names: set[str] = set()
+        for amounts in (
+            queue.allocated,
+            queue.request,
+            queue.deserved or {},
+            queue.capability or {},
+        ):
+            resource_names.update(name for name in amounts if amounts[name])
+        resource_names.discard(_PODS)
         phases = dict(sorted(queue.phases.items()))
         return cls(
-            queue.name,
-            queue.state,
-            queue.weight,
-            queue.priority,
-            queue.reclaimable,
-            {
-                name: QueueResource(
-                    queue.allocated.get(name, 0),
-                    queue.request.get(name, 0),
-                    None if queue.deserved is None else queue.deserved.get(name, 0),
-                    (queue.capability or {}).get(name),
-                    queue.at_most.get(name),
-                    max(0, queue.limit[name] - queue.allocated.get(name, 0))
-                    if name in queue.limit
-                    else None,
-                )
-                for name in names
-            },
-            phases.get("Running", 0) + phases.get("Unknown", 0),
-            phases.get("Inqueue", 0),
-            phases.get("Pending", 0) + phases.get("", 0),
-            phases,
+            name=queue.name,
+            state=queue.state,
+            weight=queue.weight,
+            priority=queue.priority,
+            reclaimable=queue.reclaimable,
+            resources={name: _queue_resource(queue, name) for name in sorted(resource_names)},
+            # "Unknown" is Volcano's phase for a PodGroup that runs only in part.
+            running=phases.get("Running", 0) + phases.get("Unknown", 0),
+            waiting=phases.get("Inqueue", 0),
+            pending=phases.get("Pending", 0) + phases.get("", 0),
+            phases=phases,
         )
 
 
@@ -116,15 +132,15 @@ class ClusterQueueRow(Record):
     name: str
     cohort: str
     local_queues: tuple[str, ...]
-    """The LocalQueues that point to it, as "namespace/name"."""
+    """The LocalQueues that point to this ClusterQueue, as "namespace/name"."""
     inactive: tuple[str, ...]
-    """The reasons why it admits nothing, such as "is stopped"; empty if it is active."""
+    """The reasons why the ClusterQueue admits nothing, such as "is stopped"; empty if active."""
     quotas: tuple[FlavorQuota, ...]
     admitted: int
     """Number of Workloads that have quota, or that Kueue would give quota now."""
     waiting: int
     weighted_share: int | None
-    """Its share under fair sharing; null without fair sharing."""
+    """The ClusterQueue's share under fair sharing; null without fair sharing."""
 
 
 class QueuesReport(Report, kw_only=True):
@@ -139,11 +155,15 @@ class QueuesReport(Report, kw_only=True):
     @published
     def message(self) -> str:
         """The answer, in one sentence for Volcano and one for Kueue."""
-        parts = (self.queues and self._of_volcano, self.cluster_queues and self._of_kueue)
-        return " ".join(part for part in parts if part) or "The cluster has no queues."
+        sentences = []
+        if self.queues:
+            sentences.append(self._volcano_sentence)
+        if self.cluster_queues:
+            sentences.append(self._kueue_sentence)
+        return " ".join(sentences) or "The cluster has no queues."
 
     @property
-    def _of_kueue(self) -> str:
+    def _kueue_sentence(self) -> str:
         admitted = sum(queue.admitted for queue in self.cluster_queues)
         waiting = sum(queue.waiting for queue in self.cluster_queues)
         return (
@@ -153,7 +173,7 @@ class QueuesReport(Report, kw_only=True):
         )
 
     @property
-    def _of_volcano(self) -> str:
+    def _volcano_sentence(self) -> str:
         running = sum(queue.running for queue in self.queues)
         waiting = sum(queue.waiting + queue.pending for queue in self.queues)
         return (

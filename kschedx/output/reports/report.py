@@ -1,4 +1,10 @@
-"""The base classes of reports."""
+"""The base classes of reports.
+
+A report is the result of a command, from which every output format is rendered. Its fields and
+`@published` properties appear in JSON. To "replay" a scheduler is to compute what the real one
+would decide. The "work limit" caps the steps that the searches for one question may take, such as
+the search for fixes, so a report says which searches it has stopped.
+"""
 
 from collections.abc import Iterator, Sequence
 from typing import Final
@@ -12,7 +18,7 @@ from kschedx.diagnosis.explain.remark import ignored_fields_sentence
 from kschedx.diagnosis.explain.topic import Topic, TopicParagraph
 from kschedx.model.cluster.references import PodReference
 
-_CUT_SHORT: Final = {
+_SEARCH_NAMES: Final = {
     SearchKind.FIXES: "the search for fixes",
     SearchKind.FURTHER_FIXES: "the search for further fixes",
     SearchKind.BLAME: "the search for the part of the change that is to blame",
@@ -23,6 +29,7 @@ _CUT_SHORT: Final = {
     SearchKind.BLOCKING_BUDGETS: "the search for other blocking disruption budgets",
     SearchKind.FIXES_OF_OVERVIEW: "the search for the fixes of some rows",
 }
+"""The words for each kind of search, in the order in which a note lists them."""
 
 
 class Report(Record, kw_only=True):
@@ -41,8 +48,10 @@ class Report(Record, kw_only=True):
     @property
     def limit_note(self) -> str:
         """The clause that names the searches in `cut_short`; empty if there are none."""
-        parts = join_names([name for kind, name in _CUT_SHORT.items() if kind in self.cut_short])
-        return f"the work limit stopped {parts}" if self.cut_short else ""
+        if not self.cut_short:
+            return ""
+        searches = [name for kind, name in _SEARCH_NAMES.items() if kind in self.cut_short]
+        return f"the work limit stopped {join_names(searches)}"
 
     @property
     def scheduler_name(self) -> str:
@@ -55,7 +64,7 @@ class Report(Record, kw_only=True):
 
     @property
     def limits(self) -> tuple[str, ...]:
-        """The sentence on the searches in `cut_short`, for the basis of a card."""
+        """The `limit_note` as a sentence for the footer of --details; empty if there is none."""
         return (as_sentence(self.limit_note),) if self.cut_short else ()
 
 

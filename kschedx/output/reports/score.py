@@ -1,6 +1,11 @@
-"""The report of `kschedx score`, with the winning node and the scores of each plugin."""
+"""The report of `kschedx score`, which answers "which node would this pod get, and why?".
 
-from collections.abc import Iterator, Mapping
+The scheduler's plugins score each node that fits the pod. The "winners" are the nodes with the
+highest total, and the report shows which plugins put them ahead of the runner-up. The fields and
+`@published` properties appear in JSON, except for the `Hidden` fields.
+"""
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Self
 
 from kschedx.base.published import Hidden, NodeNames, published
@@ -69,7 +74,7 @@ class ScoreReport(PodReport, kw_only=True):
         key = self.pod.key
         winners = join_names(self.winners, "or")
         if not self.winners:
-            return self._without_winner()
+            return self._message_without_winner()
         if self.not_modelled:
             return f"{key}: undecided: {winners} would win, but {not_replayed(self.not_modelled)}"
         if self.by_nomination:
@@ -81,7 +86,8 @@ class ScoreReport(PodReport, kw_only=True):
             return f"{key}: {join_names(self.winners)} tie for the highest score among {fitting}"
         return f"{key}: {winners} has the highest score among {fitting}"
 
-    def _without_winner(self) -> str:
+    def _message_without_winner(self) -> str:
+        """Return the sentence that says why the pod gets no node."""
         key = self.pod.key
         if self.held:
             return f"{key} is not scheduled: {'; '.join(cause.message for cause in self.held)}"
@@ -95,16 +101,17 @@ class ScoreReport(PodReport, kw_only=True):
         return f"{key} fits no node, so there is nothing to score"
 
     def paragraphs(self) -> Iterator[Paragraph]:
+        """Yield the (heading, text) pairs that follow the table of scores."""
         if self.margins:
             margins = ", ".join(f"{plugin} {points:+}" for plugin, points in self.margins.items())
             lead = sum(self.margins.values())
             yield "Lead", f"{self.winners[0]} leads {self.runner_up} by {lead}: {margins}"
         if self.same:
-            yield "Same", f"on every node: {_pairs(self.same)}"
+            yield "Same", f"on every node: {_format_by_plugin(self.same)}"
         if self.weights:
-            yield "Weights", _pairs(self.weights)
+            yield "Weights", _format_by_plugin(self.weights)
         if len(self.winners) > 1 and self.nodes:
-            yield "Tie", self._about_tie()
+            yield "Tie", self._describe_tie_break()
         if self.sought is not None and not self.by_nomination:
             yield (
                 "Sample",
@@ -120,30 +127,46 @@ class ScoreReport(PodReport, kw_only=True):
         if self.not_modelled:
             yield "Not replayed", ", ".join(self.not_modelled)
 
-    def _about_tie(self) -> str:
+    def _describe_tie_break(self) -> str:
         if not self.takes_turns:
             return "the scheduler picks one of the winners at random"
         turns = ", then ".join(sorted(self.winners, reverse=True))
         return f"the scheduler takes them in turn: {turns}; the API does not show who is next"
 
     def top(self, count: int) -> Self:
+        """Return a copy of the report with the scores of only the best `count` nodes."""
         return replace(self, nodes=self.nodes[:count])
 
 
-def _pairs(values: Mapping[str, int]) -> str:
+def _format_by_plugin(values: Mapping[str, int]) -> str:
     return ", ".join(f"{name} {value}" for name, value in values.items())
+
+
+def _common_scores(scores: Sequence[NodeScore], plugins: Iterable[str]) -> dict[str, int]:
+    """Return the weighted score of each plugin that gives the same score to all nodes."""
+    common = {}
+    for plugin in plugins:
+        distinct_points = {score.weighted[plugin] for score in scores}
+        if len(distinct_points) == 1:
+            common[plugin] = scores[0].weighted[plugin]
+    return common
+
+
+def _margins(winner: NodeScore, runner_up: NodeScore, plugins: Iterable[str]) -> dict[str, int]:
+    """Return the winner's lead by plugin, the largest first, without plugins that see a tie."""
+    leads = {plugin: winner.weighted[plugin] - runner_up.weighted[plugin] for plugin in plugins}
+    largest_first = sorted(leads.items(), key=lambda item: (-item[1], item[0]))
+    return {plugin: points for plugin, points in largest_first if points}
 
 
 def score_report(attempt: Attempt, *, version_assumed: bool) -> ScoreReport:
     """Build the report that compares the node scores of a scheduling attempt."""
     nodes = sorted(attempt.scores.values(), key=lambda score: (-score.total, score.node))
+    # Keep only the weights of the plugins that have scored the nodes.
     weights = {name: weight for name, weight in attempt.weights if nodes and name in nodes[0].raw}
     runner_up = next((score for score in nodes if score.total < nodes[0].total), None)
-    if attempt.by_nomination:
+    if attempt.by_nomination:  # the nominated node wins whatever the scores
         runner_up = None
-    leads: dict[str, int] = {}
-    if runner_up is not None:
-        leads = {name: nodes[0].weighted[name] - runner_up.weighted[name] for name in weights}
     return ScoreReport(
         scheduler=attempt.scheduler,
         version_assumed=version_assumed,
@@ -153,17 +176,9 @@ def score_report(attempt: Attempt, *, version_assumed: bool) -> ScoreReport:
         winners=attempt.winners,
         nodes=tuple(nodes),
         weights=weights,
-        same={
-            name: nodes[0].weighted[name]
-            for name in weights
-            if len({score.weighted[name] for score in nodes}) == 1
-        },
+        same=_common_scores(nodes, weights),
         runner_up=runner_up.node if runner_up is not None else "",
-        margins={
-            name: points
-            for name, points in sorted(leads.items(), key=lambda item: (-item[1], item[0]))
-            if points
-        },
+        margins=_margins(nodes[0], runner_up, weights) if runner_up is not None else {},
         by_nomination=attempt.by_nomination,
         takes_turns=attempt.round_robin,
         sought=attempt.nodes_to_find,

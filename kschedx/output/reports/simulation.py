@@ -1,4 +1,11 @@
-"""The base class of reports on a change. It is apart so that `why` loads no assessment."""
+"""The base class of the reports on a simulated change, such as a rollout or a drain.
+
+The "assessment" lists the change's risks and doubts, from which the verdict follows, such as
+"Stuck" or "OK". A "row" is one labelled fact of the answer. The fields and `@published` properties
+appear in JSON, except for the `Hidden` fields.
+
+This class is not in `report.py`, so that `kschedx why` starts without importing `Assessment`.
+"""
 
 from collections.abc import Iterable
 from typing import Final
@@ -19,7 +26,7 @@ class SimulationReport(Report, kw_only=True):
 
     assessment: Assessment
     prediction: Hidden[str] = ""
-    """A clause on what the change does, for the verdict OK."""
+    """A clause on what the change does. `message` uses it if the verdict is OK."""
     cause: str = ""
     """The part of the verdict that says why the rollout or drain gets stuck.
 
@@ -30,15 +37,15 @@ class SimulationReport(Report, kw_only=True):
     rows: tuple[Row, ...] = ()
     """The facts that decide the verdict, the harm, and the doubts."""
     outlook: str = ""
-    """Sentences on the state in which it ends, such as "The 3 old pods keep serving."."""
+    """Sentences on the state in which the change ends, such as "The 3 old pods keep serving."."""
     effects: tuple[Effect, ...] = ()
     """What happens to the Ready pods of each workload that the change touches, the worst first."""
     searched: Hidden[bool] = False
     """Whether kschedx searched for fixes because the rollout or drain gets stuck."""
     check: Hidden[tuple[Row, ...]] = ()
-    """The Check rows that say where to look, if that search has found no fix."""
+    """Rows with the label Check, which say where to look if the search has found no fix."""
     rejected_fixes: tuple[RejectedFix, ...] = ()
-    """One example of each kind of edits that a rule has left out."""
+    """One example of each kind of fix that is not offered, because it breaks a rule for fixes."""
 
     @published
     def harmed(self) -> tuple[LastingLoss, ...]:
@@ -47,7 +54,7 @@ class SimulationReport(Report, kw_only=True):
 
     @published
     def message(self) -> str:
-        """The verdict in one or two sentences, which begin with its word."""
+        """The verdict in one or two sentences. They begin with a word such as "OK" or "Stuck"."""
         return self.assessment.text(self.prediction)
 
     @property
@@ -68,11 +75,11 @@ class SimulationReport(Report, kw_only=True):
 
 
 def is_warning(row: Row) -> bool:
-    """Return whether a simulation's row is on a side effect, a further obstacle or a doubt.
-
-    A Preemption row names victims, unless it is a detail on why a pod stays Pending.
-    """
-    return not row.is_detail if row.label is Label.PREEMPTION else row.label in _WARNING_LABELS
+    """Return whether a simulation's row is on a side effect, a further obstacle or a doubt."""
+    if row.label is Label.PREEMPTION:
+        # Such a row names victims, unless it is a detail on why a pod stays Pending.
+        return not row.is_detail
+    return row.label in _WARNING_LABELS
 
 
 def warnings_in(rows: Iterable[Row]) -> tuple[str, ...]:

@@ -1,4 +1,9 @@
-"""The report of `kschedx snapshot`, which describes the saved file."""
+"""The report of `kschedx snapshot`, which saves a cluster's objects to a file.
+
+The report says what the file holds and what could not be read. A "redacted" snapshot has its names
+replaced so that it can be shared. To verify that this changes no answer, kschedx "replays" the
+scheduling of Pending pods before and after: it computes what the scheduler would decide.
+"""
 
 from collections.abc import Iterator, Mapping
 from typing import Final
@@ -45,25 +50,33 @@ class SnapshotReport(Record):
     @published
     def message(self) -> str:
         """One sentence with the file's name, number of objects and size."""
-        megabytes = self.size_bytes >= _MEGABYTE
-        size = (
-            f"{self.size_bytes / 1e6:,.1f} MB" if megabytes else f"{self.size_bytes / 1e3:,.1f} kB"
-        )
+        if self.size_bytes >= _MEGABYTE:
+            size = f"{self.size_bytes / 1e6:,.1f} MB"
+        else:
+            size = f"{self.size_bytes / 1e3:,.1f} kB"
         return f"{self.file}: saved {sum(self.counts.values()):,} objects, {size}"
 
     def paragraphs(self) -> Iterator[Paragraph]:
+        """Yield the (heading, text) pairs that describe the file, below the first sentence."""
         taken = f", taken at {self.taken_at}" if self.taken_at else ""
         yield "Cluster", f"{self.kubernetes_version or 'version not known'}{taken}"
         kinds = sorted(self.counts.items(), key=lambda item: (-item[1], item[0]))
-        largest = ", ".join(f"{count:,} {kind}" for kind, count in kinds[:_MAX_KINDS])
-        others = sum(count for _, count in kinds[_MAX_KINDS:])
-        yield "Objects", f"{largest}, {others:,} of other kinds" if others else largest
+        most_common = ", ".join(f"{count:,} {kind}" for kind, count in kinds[:_MAX_KINDS])
+        other_count = sum(count for _, count in kinds[_MAX_KINDS:])
+        yield (
+            "Objects",
+            f"{most_common}, {other_count:,} of other kinds" if other_count else most_common,
+        )
         if self.tables:
             yield "Format", "pods and nodes are compact tables; use --plain for kubectl or jq"
         if self.unread:
             yield "Unread", ", ".join(self.unread)
         if not self.complete:
             yield "Complete", "unknown: a kind without objects is treated as not read"
+        yield from self._redaction_paragraphs()
+
+    def _redaction_paragraphs(self) -> Iterator[Paragraph]:
+        """Yield how the redaction was verified, and which scheduler messages it has dropped."""
         messages = format_count(self.dropped_messages, "recorded message")
         if self.dropped_messages and not self.replayed:
             yield "Redacted", f"left out {messages} that may contain names"

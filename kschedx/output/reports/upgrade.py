@@ -1,4 +1,10 @@
-"""The reports of `kschedx simulate-upgrade`, for one workload and for all workloads."""
+"""The reports of `kschedx simulate-upgrade`, which answers "will this rollout complete?".
+
+`RolloutReport` is about one workload, and `RolloutList` about several. Simultaneous events can
+happen in several orders, so a rollout may be simulated more than once. A "risk" is something that
+would go wrong, a "doubt" is something that could not be checked, and a "row" is one labelled fact.
+The fields and `@published` properties appear in JSON, except for the `Hidden` fields.
+"""
 
 from collections.abc import Mapping, Sequence
 from typing import Final
@@ -28,6 +34,7 @@ from kschedx.replay.simulate.controllers.facts import Basis, StrategyStep
 from kschedx.replay.simulate.effect import Effect, LastingLoss, lasting_losses, worst_of_each
 
 CANNOT_SIMULATE: Final = "its kind of rollout is not simulated"
+"""The usual reason why a workload is not checked."""
 
 
 class RolloutReport(SimulationReport, kw_only=True):
@@ -51,7 +58,10 @@ class RolloutReport(SimulationReport, kw_only=True):
     controller_basis: Basis = Basis.SOURCE
     """How kschedx knows what the workload's controller does."""
     written_from_source: tuple[str, ...] = ()
-    """The features in use, such as "workloadRef", not compared with the real controller."""
+    """The features in use, such as "workloadRef", whose simulation is untested.
+
+    They were written from the controller's source code, and not compared with the real controller.
+    """
     outcome: RolloutOutcome
     worst: RolloutRun
     """The simulation of the rollout in which events happen in the least favourable order."""
@@ -88,9 +98,9 @@ class RolloutReport(SimulationReport, kw_only=True):
     avoid: tuple[Fix, ...] = ()
     """Fixes that would let the rollout complete, but are harmful."""
     ends_well: Hidden[bool] = False
-    """Whether only doubts keep the rollout from being OK."""
+    """Whether the verdict would be OK if everything that was not checked is harmless."""
     long_grace: Hidden[bool] = False
-    """Whether the times rest on a long grace period, which is only an upper limit."""
+    """Whether the simulated times assume that pods use all of a long termination grace period."""
     failed_edits: tuple[FailedEdits, ...] = ()
     assumptions: tuple[str, ...] = ()
     not_checked: tuple[ObjectName, ...] = ()
@@ -102,8 +112,8 @@ class RolloutReport(SimulationReport, kw_only=True):
     @property
     def title(self) -> str:
         pods = format_count(self.replicas, "pod")
-        about = f"{pods}, {self.strategy}" if self.strategy else pods
-        return f"{self.workload}: {', '.join(self.change) or 'no change'} ({about})"
+        size_and_strategy = f"{pods}, {self.strategy}" if self.strategy else pods
+        return f"{self.workload}: {', '.join(self.change) or 'no change'} ({size_and_strategy})"
 
     @published
     def is_refused(self) -> bool:
@@ -141,6 +151,7 @@ class RolloutReport(SimulationReport, kw_only=True):
         """Sentences that describe how the rollout ends if events happen in the worst order."""
         run = self.worst
         lines = [wait.message for wait in run.waits]
+        # Say what undoing the rollout does only if that fails, or if the rollout is deadlocked.
         if run.undo is not None and (not run.undo.helps or run.outcome is RolloutOutcome.DEADLOCK):
             lines.append(run.undo.message)
         lines += run.notes
@@ -167,8 +178,10 @@ class RolloutReport(SimulationReport, kw_only=True):
             return ()
         best = self.best.timeline
         worst = self.worst.timeline
-        same = next((i for i, (a, b) in enumerate(zip(best, worst, strict=False)) if a != b), 0)
-        return best[max(same - 1, 0) :]
+        for index, (best_event, worst_event) in enumerate(zip(best, worst, strict=False)):
+            if best_event != worst_event:
+                return best[max(index - 1, 0) :]
+        return best
 
     @property
     def search_summary(self) -> str:
@@ -203,12 +216,16 @@ class RolloutSummary(Record):
     strategy_step: StrategyStep | None = None
     """The step that an Argo Rollout reaches, and the peak that it needs; null for other kinds."""
     rows: Hidden[tuple[Row, ...]] = ()
-    """The rows below its entry: what it assumes, or its harm if the workloads change together."""
+    """The rows below the rollout's entry in the list.
+
+    They say what the simulation assumes, or what harm the rollout does if the workloads change
+    together.
+    """
     effects: tuple[Effect, ...] = ()
     """What happens to the Ready pods of each workload that this rollout touches."""
     assessment: Assessment = Assessment()
     ends_well: Hidden[bool] = False
-    """Whether only doubts keep the rollout from being OK."""
+    """Whether the verdict would be OK if everything that was not checked is harmless."""
 
     @published
     def harmed(self) -> tuple[LastingLoss, ...]:
@@ -259,18 +276,21 @@ class RolloutList(Report, kw_only=True):
     These are hooks (such as Helm hooks), new Jobs and custom resources.
     """
     why_not_checked: Hidden[str] = CANNOT_SIMULATE
+    """Why the objects in `not_checked` are not simulated. It is not shown if `together` is set."""
 
     @published
     def outcome(self) -> RolloutOutcome:
         """The worst outcome among the rollouts."""
         outcomes = [rollout.outcome for rollout in self.rollouts]
-        none = RolloutOutcome.NOT_CHECKED if self.not_checked else RolloutOutcome.COMPLETES
-        return min(outcomes, key=list(RolloutOutcome).index, default=none)
+        without_rollouts = (
+            RolloutOutcome.NOT_CHECKED if self.not_checked else RolloutOutcome.COMPLETES
+        )
+        return min(outcomes, key=list(RolloutOutcome).index, default=without_rollouts)
 
     @published
     def effects(self) -> tuple[Effect, ...]:
         """The worst effect on each workload in any of the rollouts that were simulated."""
-        return worst_of_each(effect for each in self.rollouts for effect in each.effects)
+        return worst_of_each(effect for rollout in self.rollouts for effect in rollout.effects)
 
     @published
     def harmed(self) -> tuple[LastingLoss, ...]:
@@ -281,15 +301,15 @@ class RolloutList(Report, kw_only=True):
     def assessment(self) -> Assessment:
         """The risks and doubts of all rollouts."""
         why = "" if self.together else self.why_not_checked
-        left_out = Assessment(doubts=unchecked_objects(self.not_checked, why))
-        return Assessment.across([*(each.assessment for each in self.rollouts), left_out])
+        unchecked = Assessment(doubts=unchecked_objects(self.not_checked, why))
+        return Assessment.across([*(rollout.assessment for rollout in self.rollouts), unchecked])
 
     @published
     def message(self) -> str:
-        """The worst verdict, and the number of rollouts with each."""
+        """The worst verdict, and the number of rollouts with each verdict."""
         if not self.rollouts:
             return self.assessment.text("there is no workload to roll out")
-        verdicts = [each.assessment.verdict for each in self.rollouts]
+        verdicts = [rollout.assessment.verdict for rollout in self.rollouts]
         if self.together:
             return self.assessment.text(f"all {len(verdicts)} rollouts would complete")
         verdicts += (Verdict.NOT_CHECKED for _ in self.not_checked)
@@ -298,8 +318,8 @@ class RolloutList(Report, kw_only=True):
     @published
     def warnings(self) -> tuple[str, ...]:
         """The rows on the rollouts' side effects and on doubts, as plain lines."""
-        own = (row for rollout in self.rollouts for row in rollout.rows)
-        return warnings_in(dict.fromkeys((*own, *self.rows)))
+        rows_of_rollouts = (row for rollout in self.rollouts for row in rollout.rows)
+        return warnings_in(dict.fromkeys((*rows_of_rollouts, *self.rows)))
 
     @published
     def story(self) -> tuple[str, ...]:
@@ -312,7 +332,7 @@ class RolloutList(Report, kw_only=True):
 
     @property
     def shown_rows(self) -> tuple[Row, ...]:
-        """The rows, and one on the objects that are not simulated."""
+        """`rows`, and a row on the objects that are not simulated if any rollout was simulated."""
         why = "" if self.together else self.why_not_checked
         doubts = unchecked_objects(self.not_checked if self.rollouts else (), why)
         return (*self.rows, *(Row(Label.UNSURE, doubt.message) for doubt in doubts))
@@ -324,17 +344,21 @@ class RolloutList(Report, kw_only=True):
             return "Nothing was simulated."
         sentences = [f"Simulated with {self.scheduler_name}."]
         for basis in Basis:
-            kinds = {each.workload.kind for each in self.rollouts if each.controller_basis is basis}
+            kinds = {
+                rollout.workload.kind
+                for rollout in self.rollouts
+                if rollout.controller_basis is basis
+            }
             sentences += basis.caveats(sorted(kinds))
         return " ".join(sentences)
 
 
 def unchecked_objects(objects: Sequence[ObjectName], why: str = "") -> tuple[Doubt, ...]:
-    """Return the doubt about the objects of a change that are not simulated, if it has any."""
-    clause = (
-        f"{join_few_names(list(map(str, objects)))} "
-        f"{inflect(len(objects), 'is', 'are')} not checked"
-    )
-    return (
-        (Doubt(f"{clause}: {why}" if why else clause, is_about_outcome=False),) if objects else ()
-    )
+    """Return one doubt that names the objects which are not simulated; none if there are none."""
+    if not objects:
+        return ()
+    names = join_few_names(list(map(str, objects)))
+    message = f"{names} {inflect(len(objects), 'is', 'are')} not checked"
+    if why:
+        message += f": {why}"
+    return (Doubt(message, is_about_outcome=False),)

@@ -1,4 +1,10 @@
-"""The report of `kschedx verify`, which compares the replay with the cluster's scheduler."""
+"""The report of `kschedx verify`, which tests kschedx against the cluster's own scheduler.
+
+kschedx "replays" each Pending pod, which means that it computes the scheduler's message, and
+compares that with the message recorded on the pod. It also looks for "drift": scheduled pods that
+would no longer fit the node that they are on. The fields and `@published` properties appear in
+JSON, except for the `Hidden` fields.
+"""
 
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
@@ -47,7 +53,7 @@ class SkippedPod(Record):
     message: str
     """The reason why the pod could not be compared."""
     shared_reason: Hidden[str] = ""
-    """The same without the name of the object that only this pod needs, if it has such a name."""
+    """`message` without the name of an object that only this pod needs; empty if it names none."""
 
 
 class VerifyReport(Report, kw_only=True):
@@ -105,10 +111,13 @@ class VerifyReport(Report, kw_only=True):
 
     def skipped_pending(self) -> Iterator[Paragraph]:
         """Yield paragraphs on Pending pods whose message is missing or cannot be compared."""
-        silent = self.pending.get(AgreementStatus.NONE_RECORDED, 0)
-        if silent:
-            yield "No message", f"{format_count(silent, 'Pending pod')} without a recorded message"
-        for reason, count in _reasons(self.not_compared):
+        unrecorded_count = self.pending.get(AgreementStatus.NONE_RECORDED, 0)
+        if unrecorded_count:
+            yield (
+                "No message",
+                f"{format_count(unrecorded_count, 'Pending pod')} without a recorded message",
+            )
+        for reason, count in _count_reasons(self.not_compared):
             yield "Not compared", f"{format_count(count, 'Pending pod')}: {reason}"
 
     def skipped_placed(self) -> Iterator[Paragraph]:
@@ -116,7 +125,7 @@ class VerifyReport(Report, kw_only=True):
 
         Further paragraphs list the plugins that are not replayed, and the report's notes.
         """
-        for reason, count in _reasons(self.not_checked):
+        for reason, count in _count_reasons(self.not_checked):
             yield "Not checked", f"{format_count(count, 'pod')}: {reason}"
         if self.not_modelled:
             yield "Not replayed", ", ".join(self.not_modelled)
@@ -124,7 +133,12 @@ class VerifyReport(Report, kw_only=True):
             yield "Note", note
 
 
-def _reasons(skipped: Sequence[SkippedPod]) -> list[tuple[str, int]]:
-    alike = Counter(pod.shared_reason for pod in skipped if pod.shared_reason)
-    counts = Counter(p.shared_reason if alike[p.shared_reason] > 1 else p.message for p in skipped)
+def _count_reasons(skipped: Sequence[SkippedPod]) -> list[tuple[str, int]]:
+    """Return the most common reasons why pods were skipped, each with its number of pods."""
+    shared_counts = Counter(pod.shared_reason for pod in skipped if pod.shared_reason)
+    counts = Counter[str]()
+    for pod in skipped:
+        # A reason that only one pod has keeps the more specific message.
+        is_shared = shared_counts[pod.shared_reason] > 1
+        counts[pod.shared_reason if is_shared else pod.message] += 1
     return sorted(counts.items(), key=lambda item: (-item[1], item[0]))[:_MAX_REASONS]

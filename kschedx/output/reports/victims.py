@@ -1,4 +1,9 @@
-"""What becomes of the pods that a preemption evicts, at the pod's priority or at a higher one."""
+"""The parts of the report of `kschedx preempt` that describe the victims of a preemption.
+
+`EvictedPod` says what would become of one victim. `HigherPriority` says whom the pod would evict if
+its priority were raised. `RecordedVictim` is about a preemption that has already happened. The
+fields and `@published` properties appear in JSON, except for the `Hidden` fields.
+"""
 
 from kschedx.base.published import Hidden, NodeNames, published
 from kschedx.base.record import Record
@@ -23,7 +28,7 @@ class EvictedPod(Record):
     scheduler_message: str = ""
     """The scheduler's own message if the replacement fits no node."""
     lost_work_seconds: int = 0
-    """How long the pod has run if it is a Job's, whose replacement starts again; otherwise 0."""
+    """For the pod of a Job, how long it has run, as its replacement starts over; otherwise 0."""
 
     @published
     def message(self) -> str:
@@ -37,7 +42,10 @@ class EvictedPod(Record):
 
 
 class HigherPriority(Record):
-    """The lowest priority that helps all waiting pods of a workload, or else the one pod."""
+    """The lowest priority with which all waiting pods of a workload would get a node.
+
+    If no priority helps them all, it is the lowest that helps the pod that was asked about.
+    """
 
     priority_class: str
     """The name of the PriorityClass; empty if a new one has to be created."""
@@ -45,7 +53,7 @@ class HigherPriority(Record):
     node: str
     """The node that the scheduler would then nominate, or one of several that tie."""
     evicted: tuple[EvictedPod, ...]
-    """The victims of the one pod. `outcome` has those of all."""
+    """The victims of the pod that was asked about. `outcome` has those of the whole workload."""
     budgets_violated: tuple[str, ...]
     higher_classes: tuple[str, ...]
     """The next few PriorityClasses, with which the pod would preempt too."""
@@ -54,7 +62,7 @@ class HigherPriority(Record):
 
     @property
     def words(self) -> str:
-        """The priority as in "PriorityClass standard (1000)"."""
+        """The priority as text, such as "PriorityClass standard (1000)"."""
         return describe_class(self.priority_class, self.priority)
 
 
@@ -63,12 +71,13 @@ class RecordedVictim(Record):
 
     workload: ObjectName
     preempted_count: int
-    """The number of its pods that were preempted."""
+    """The number of the workload's pods that were preempted."""
     time: str
-    """The time of the last of these events; empty if it has none."""
+    """The time of the last event that records a preemption; empty if the event has no time."""
     pending_count: int
-    """The number of its pods that wait for a node now."""
+    """The number of the workload's pods that wait for a node now."""
     source: Hidden[Origin | None] = None
+    """The object and field in which the cluster records the preemption."""
 
     @published
     def message(self) -> str:

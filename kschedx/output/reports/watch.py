@@ -1,4 +1,8 @@
-"""The report of `kschedx watch`, which lists the workloads that have Pending pods."""
+"""The report of `kschedx watch`, which keeps track of the workloads whose pods do not run.
+
+A report describes one moment. `WatchReport.changes_since` compares two of them, and gives one line
+for each workload that has changed, such as "shop Deployment/web: No pod is Pending.".
+"""
 
 from __future__ import annotations
 
@@ -45,13 +49,14 @@ class PendingWorkload(Record, kw_only=True):
         verb = inflect(self.pods, "is", "are")
         text = f"{format_count(self.pods, 'pod')} {verb} Pending: {self.reason}."
         if self.preemption_helps:
-            return f"{text} Preemption makes room{self._of(self.preemption_helps)}."
+            return f"{text} Preemption makes room{self._for_how_many(self.preemption_helps)}."
         if self.new_node_helps:
-            return f"{text} One more node would help{self._of(self.new_node_helps)}."
+            return f"{text} One more node would help{self._for_how_many(self.new_node_helps)}."
         return text
 
-    def _of(self, helped: int) -> str:
-        return "" if helped == self.pods else f" for {helped} of them"
+    def _for_how_many(self, helped_count: int) -> str:
+        """Return words such as " for 2 of them"; empty if all of the pods are helped."""
+        return "" if helped_count == self.pods else f" for {helped_count} of them"
 
 
 class FaultyWorkload(Record):
@@ -60,9 +65,9 @@ class FaultyWorkload(Record):
     namespace: str
     workload: str
     cause: str
-    """The code of its diagnosis."""
+    """The code of the workload's diagnosis."""
     pods: int
-    """Number of pods that it lacks; 0 if it is stuck although it lacks none."""
+    """Number of pods that the workload lacks; 0 if it is stuck although it lacks none."""
     reason: str
 
     @property
@@ -71,12 +76,15 @@ class FaultyWorkload(Record):
 
     @property
     def state(self) -> tuple[str, int]:
+        """The values that are compared to detect a change between two reports."""
         return self.cause, self.pods
 
     @property
     def message(self) -> str:
-        pods = f"{format_count(self.pods, 'pod')} {inflect(self.pods, 'is', 'are')}"
-        return f"{f'{pods} not created' if self.pods else 'It is stuck'}: {self.reason}."
+        if not self.pods:
+            return f"It is stuck: {self.reason}."
+        verb = inflect(self.pods, "is", "are")
+        return f"{format_count(self.pods, 'pod')} {verb} not created: {self.reason}."
 
 
 class WatchReport(Record):
@@ -88,20 +96,24 @@ class WatchReport(Record):
 
     def changes_since(self, before: WatchReport) -> Iterator[str]:
         """Yield one line for each workload whose Pending or missing pods have changed."""
-        old = before.by_name()
-        new = self.by_name()
-        for name in sorted({*old, *new}):
-            now = new.get(name, ())
-            if [each.state for each in now] == [each.state for each in old.get(name, ())]:
+        old_by_name = before.by_name()
+        new_by_name = self.by_name()
+        for name in sorted({*old_by_name, *new_by_name}):
+            old_entries = old_by_name.get(name, [])
+            new_entries = new_by_name.get(name, [])
+            if [entry.state for entry in new_entries] == [entry.state for entry in old_entries]:
                 continue
-            was_faulty = any(isinstance(each, FaultyWorkload) for each in old.get(name, ()))
-            solved = f"No pod is Pending{', and no other fault shows now' if was_faulty else ''}."
-            yield f"{name}: {' '.join(each.message for each in now) or solved}"
+            if new_entries:
+                yield f"{name}: {' '.join(entry.message for entry in new_entries)}"
+            elif any(isinstance(entry, FaultyWorkload) for entry in old_entries):
+                yield f"{name}: No pod is Pending, and no other fault shows now."
+            else:
+                yield f"{name}: No pod is Pending."
 
     def by_name(self) -> dict[str, list[PendingWorkload | FaultyWorkload]]:
         """Group the entries by workload name. A workload has one entry for each cause."""
-        found: dict[str, list[PendingWorkload | FaultyWorkload]] = {}
+        entries_by_name: dict[str, list[PendingWorkload | FaultyWorkload]] = {}
         for entries in (self.workloads, self.faulty):
-            for each in entries:
-                found.setdefault(each.name, []).append(each)
-        return found
+            for entry in entries:
+                entries_by_name.setdefault(entry.name, []).append(entry)
+        return entries_by_name

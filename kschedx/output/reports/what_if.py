@@ -1,4 +1,12 @@
-"""The reports of `kschedx try`, `simulate-failure`, `--each`, and `max`."""
+"""The reports that answer a user's "what if" questions.
+
+- `ScriptReport`, for `kschedx try`: what would this kubectl command or script do?
+- `FailureReport`, for `simulate-failure`: what if these nodes fail?
+- `NodeCaseList`, for `--each`: what if any one node or zone is drained or fails? Each is a "case".
+- `MaximumReport`, for `max`: how many replicas, or how large a request, would still work?
+
+The fields and `@published` properties appear in JSON, except for the `Hidden` fields.
+"""
 
 from typing import Final
 
@@ -18,20 +26,21 @@ from kschedx.output.reports.simulation import SimulationReport
 from kschedx.output.reports.upgrade import RolloutReport
 from kschedx.replay.simulate.effect import Effect, LastingLoss, lasting_losses
 
-_MAX_IN_FULL: Final = 4
-_MAX_BLOCKERS_IN_FULL: Final = 25
+_USUALLY_SHOWN_IN_FULL: Final = 4
+_MAX_SHOWN_IN_FULL: Final = 25
 
 
 class WhatIfReport(SimulationReport, kw_only=True):
-    """The base class of the reports on a user's own question."""
+    """The base class of the reports on a "what if" question."""
 
     outcome: ChangeOutcome
     fixes: tuple[Fix, ...] = ()
     """The changes that help, if they are made beforehand."""
     heading: Hidden[str] = "What to do beforehand"
+    """The heading above the fixes."""
     assumptions: tuple[str, ...] = ()
     search: Search | None = None
-    """The orders of events that were simulated; null if the parts of the report say that."""
+    """The orders of events that were simulated; null if the report's parts have their own."""
 
     @property
     def footer(self) -> str:
@@ -41,9 +50,11 @@ class WhatIfReport(SimulationReport, kw_only=True):
 
     @property
     def basis(self) -> list[Paragraph]:
-        """What the simulation assumes, and the orders of events that it has tried."""
-        searched = [("Simulated", self.search.message)] if self.search else []
-        return [*(("Assumed", text) for text in self.assumptions), *searched]
+        """Paragraphs on what the simulation assumes, and on the orders of events that it tried."""
+        paragraphs = [("Assumed", text) for text in self.assumptions]
+        if self.search:
+            paragraphs.append(("Simulated", self.search.message))
+        return paragraphs
 
     def fix(self, number: int) -> Fix:
         """Return the fix with this number. Raises KschedxError if there is none."""
@@ -57,17 +68,18 @@ class TriedCommand(Record):
     verb: str
     """The words after the program, such as "rollout restart"."""
     objects: tuple[ObjectName, ...]
-    """The objects that it changes, or waits for."""
+    """The objects that the command changes, or waits for."""
     outcome: ChangeOutcome | None
     """How the command itself ends; null if bash does not run it."""
     program: str = "kubectl"
-    """It is "helm" for a command of Helm."""
+    """The program that the command runs: "kubectl", or "helm" for a command of Helm."""
 
     @published
     def message(self) -> str:
         """The command and its outcome, in one line."""
-        words = " ".join(filter(None, (self.verb, join_few_names(list(map(str, self.objects))))))
-        return f"line {self.line}, {words}: {self.outcome or 'not reached'}"
+        names = join_few_names(list(map(str, self.objects)))
+        command = " ".join(filter(None, (self.verb, names)))
+        return f"line {self.line}, {command}: {self.outcome or 'not reached'}"
 
 
 class ScriptReport(WhatIfReport, kw_only=True):
@@ -83,7 +95,7 @@ class ScriptReport(WhatIfReport, kw_only=True):
     drain: DrainReport | None = None
     """The script's drains, up to the first that gets stuck; null if it has none."""
     error: Hidden[KschedxError | None] = None
-    """The refusal, if the script changes nothing because of it."""
+    """The error with which the script is refused, if it changes nothing because of that."""
 
 
 class FailureReport(WhatIfReport, kw_only=True):
@@ -95,22 +107,22 @@ class FailureReport(WhatIfReport, kw_only=True):
     down: tuple[ObjectName, ...] = ()
     """The workloads that end with no Ready pod in the least favourable order of events."""
     broken_budgets: tuple[str, ...] = ()
-    """The PodDisruptionBudgets that have too few Ready pods in the end, in that order."""
+    """The PodDisruptionBudgets that end with too few Ready pods in the least favourable order."""
 
 
 class NodeCase(Record):
     """The drain or the failure of one node, or of the nodes with one value of a label."""
 
     name: str
-    """The node, or the value."""
+    """The name of the node, or the value of the label."""
     nodes: NodeNames
     outcome: ChangeOutcome
     cause: str
-    """Why it gets stuck or fails, or else its worst harm; empty if there is none."""
+    """Why the case gets stuck or fails, or else its worst harm; empty if there is none."""
     effects: tuple[Effect, ...]
     assessment: Assessment
     domain: str = ""
-    """What the value is a name of, such as "zone"; empty for a node."""
+    """What the label's value stands for, such as "zone"; empty if the case is one node."""
 
     @published
     def harmed(self) -> tuple[LastingLoss, ...]:
@@ -123,11 +135,11 @@ class FragileWorkload(Record):
 
     fragility: Fragility
     risk: Risk
-    """The risk in the first of `cases`. It has no workload if it is that of the control plane."""
+    """The risk in the first of `cases`. A risk to the control plane names no workload."""
     cases: tuple[str, ...]
-    """The names of the cases that are as bad for it."""
+    """The names of the drains or failures that are equally bad for the workload."""
     domain: str = ""
-    """What they are names of, such as "zone"; empty for nodes."""
+    """What the names in `cases` stand for, such as "zone"; empty if they are nodes."""
     option: Fix | None = None
     """The first fix. It is null if there is none, and for all but the worst workloads."""
 
@@ -142,18 +154,26 @@ class NodeCaseList(WhatIfReport, kw_only=True):
     workloads: tuple[FragileWorkload, ...] = ()
     """The workloads that some case harms, or that block a drain, the worst first."""
     missing_flags: tuple[str, ...] = ()
-    """The flags of kubectl drain that `cases` lack, and with which `workloads` was found."""
+    """The flags that kubectl drain needs, but was not given.
+
+    `cases` has the results without these flags, and `workloads` the results with them.
+    """
     leading_verdict: Hidden[Verdict | None] = None
-    """The verdict that the message begins with, if that is not the refusal for `missing_flags`."""
+    """The verdict that the drains would get with `missing_flags`, if `message` begins with it.
+
+    If it is None, `message` begins with the verdict of `assessment`.
+    """
     noun: Hidden[str] = "loss"
     """What happens to the nodes: "loss" or "drain"."""
 
     @property
     def shown_in_full(self) -> list[FragileWorkload]:
-        """The workloads that get a cause and a fix: all that block, and the worst others."""
-        serious = [each for each in self.workloads if each.fragility.needs_action]
-        blocking = sum(each.fragility is Fragility.BLOCKS for each in serious)
-        return serious[: min(max(_MAX_IN_FULL, blocking + 2), _MAX_BLOCKERS_IN_FULL)]
+        """The worst workloads, which the answer shows with their causes and fixes."""
+        serious = [workload for workload in self.workloads if workload.fragility.needs_action]
+        blocking_count = sum(workload.fragility is Fragility.BLOCKS for workload in serious)
+        # The workloads that block a drain come first. Leave room for two others after them.
+        wanted_count = max(_USUALLY_SHOWN_IN_FULL, blocking_count + 2)
+        return serious[: min(wanted_count, _MAX_SHOWN_IN_FULL)]
 
     @published
     def message(self) -> str:
@@ -162,30 +182,33 @@ class NodeCaseList(WhatIfReport, kw_only=True):
 
 
 class Limit(Record):
-    """The most that works, and why one step more does not. Both were simulated."""
+    """The largest value that works, and why the next larger one does not. Both were simulated."""
 
     most: str | None
     """A number of replicas or a quantity; null if none works."""
     failing: str | None
-    """The next step; null if the search has ended at its own limit."""
+    """The next larger value, which does not work; null if the search has ended at its own limit."""
     reason: str = ""
 
 
 class MaximumReport(WhatIfReport, kw_only=True):
-    """The most replicas or the largest request. Effects and risks are those of `completing`."""
+    """The most replicas or the largest request that a workload can have.
+
+    The report's effects and risks are those of the value in `completing`.
+    """
 
     workload: ObjectName
     resource: str
-    """It is "replicas", "cpu" or "memory"."""
+    """What is maximized: "replicas", "cpu" or "memory"."""
     current: str
     harmless: Limit
-    """The most that completes, and evicts nothing."""
+    """The largest value with which the change completes, and evicts nothing."""
     completing: Limit
-    """The most that completes."""
+    """The largest value with which the change completes."""
 
     @published
     def message(self) -> str:
-        """The two figures in one sentence, or why there is none."""
+        """One sentence with the values of `harmless` and `completing`, or on why no value works."""
         if self.completing.most is None:
             return self.assessment.text(self.prediction)
         return as_sentence(self.prediction)

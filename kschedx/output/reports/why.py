@@ -1,4 +1,12 @@
-"""The report of `kschedx why`, for one pod, a workload's pods or all Pending pods."""
+"""The report of `kschedx why`, which answers "why are these pods Pending?".
+
+The question is about one pod, one workload, or all Pending pods. For a pod or a workload, one
+explanation is "featured", which means shown in full. For all pods, the answer is an "overview" with
+one row for each cause. This module also words the "verdict", the sentence that opens the answer,
+such as "Deployment shop/web has 3 Pending pods: ...".
+
+The fields and `@published` properties appear in JSON, except for the `Hidden` fields.
+"""
 
 from __future__ import annotations
 
@@ -35,14 +43,15 @@ from kschedx.output.reports.report import Report
 from kschedx.output.reports.settled import Settled
 from kschedx.replay.simulate.effect import Effect, harmed_effects
 
-_RECORDED: Final = {
+_AGREEMENT_WORDS: Final = {
     AgreementStatus.AGREES: "matching",
     AgreementStatus.DIFFERS: "different",
     AgreementStatus.NONE_RECORDED: "missing",
     AgreementStatus.NOT_COMPARABLE: "not compared",
 }
-_HAS_PODS: Final = {"PodDisruptionBudget": "covers", "PersistentVolumeClaim": "is used by"}
-"""The verb for the objects that do not own their pods."""
+"""The word for each result of comparing the real scheduler's message with the computed one."""
+_VERBS_BY_KIND: Final = {"PodDisruptionBudget": "covers", "PersistentVolumeClaim": "is used by"}
+"""The verb that replaces "has" in "X has 3 Pending pods", for kinds that do not own their pods."""
 
 
 class WhyReport(Report, kw_only=True):
@@ -100,17 +109,17 @@ class WhyReport(Report, kw_only=True):
     effects: tuple[Effect, ...] = ()
     """What the changes of --with and --without do to the Ready pods of workloads."""
     note_rows: Hidden[tuple[Row, ...]] = ()
-    """The rows on the input, and on what else it shows."""
+    """Notes on the input, and on other things that it shows, such as dead nodes."""
     all_namespaces: Hidden[bool] = False
     """Whether the question was about the Pending pods of all namespaces."""
     is_empty: Hidden[bool] = False
-    """Whether that question matched no pod at all, and nothing that should have some."""
+    """Whether a question about all Pending pods found no pod, and no workload that lacks pods."""
     lacks_pods: Hidden[bool] = False
     """Whether the input evidently has only some of the cluster's pods."""
     shown_instead: Hidden[str] = ""
-    """A clause on what a text without a Pending pod does show, such as a node's taint."""
+    """For pasted text without a Pending pod: a clause on what it does show, such as a taint."""
     next_steps: Hidden[Fixes | None] = None
-    """What to add to such a text."""
+    """For pasted text without a Pending pod: which further output the user should paste."""
     names_namespace: Hidden[bool] = False
     """Whether the question named a namespace as its target, such as "ns/shop"."""
     names_queued: Hidden[bool] = False
@@ -118,15 +127,15 @@ class WhyReport(Report, kw_only=True):
     alike_count: Hidden[int] = 0
     """Number of the workload's pods that wait like the single pod that was asked about."""
     stands_for_workload: Hidden[bool] = False
-    """Whether those are all of the workload's Pending pods."""
+    """Whether the pods in `alike_count` are all of the workload's Pending pods."""
     on_cron_job: Hidden[tuple[str, ...]] = ()
-    """A sentence on what that single pod means for the later runs of its CronJob."""
+    """A sentence on what the pod that was asked about means for the later runs of its CronJob."""
     full_answer: Hidden[WhyReport | None] = None
-    """The answer about the `target` of the overview's only row, which people get instead."""
+    """If the overview has only one row, the full answer about its `target`, for `for_people`."""
 
     @property
     def for_people(self) -> WhyReport:
-        """The report that a screen or a page shows."""
+        """The report to show as text or HTML: `full_answer` if there is one, or else this one."""
         return replace(self.full_answer, cut_short=self.cut_short) if self.full_answer else self
 
     @published
@@ -136,7 +145,7 @@ class WhyReport(Report, kw_only=True):
 
     @published
     def notes(self) -> tuple[str, ...]:
-        """Clauses on the input, and on what else it shows."""
+        """Notes on the input, and on other things that it shows."""
         return tuple(row.text for row in self.note_rows if row.text)
 
     @published
@@ -150,21 +159,20 @@ class WhyReport(Report, kw_only=True):
             (self.workload is not None and self.workload.is_fault)
             or bool(self.faulty)
             or (self.is_overview and bool(harmed_effects(self.effects)))
-            or any(each.finding for each in self.admissions)
-            or any(
-                explanation.situation.finding
-                or explanation.stuck
-                or (explanation.placement is not None and bool(explanation.placement.drift))
-                for explanation in self.explanations
-            )
+            or any(admission.finding for admission in self.admissions)
+            or any(map(_shows_problem, self.explanations))
         )
 
     @property
     def unranked_rows(self) -> tuple[OverviewRow, ...]:
-        """The rows of `overview`, before anything is known of their urgency or their remedies."""
+        """The rows from which `overview` is made, before they are sorted and get their fixes."""
+        if not self.asked:  # the question is about a single pod
+            return ()
         rejected = self.unreplaced if self.workload is None else ()
-        queued = (each for each in self.admissions if not (each.has_quota and self._named))
-        return overview_rows(self.shown, self.faulty, rejected, queued) if self.asked else ()
+        admissions = self.admissions
+        if self._is_about_one_object:
+            admissions = tuple(admission for admission in admissions if not admission.has_quota)
+        return overview_rows(self.shown, self.faulty, rejected, admissions)
 
     @property
     def faulty(self) -> tuple[ExplainedWorkload, ...]:
@@ -173,29 +181,32 @@ class WhyReport(Report, kw_only=True):
 
     @property
     def unreplaced(self) -> list[RejectedPods]:
-        """The rejected pods that their workloads still lack."""
+        """The pods that a kubelet has rejected, and that their workloads have not replaced."""
         return [group for group in self.rejected if not group.leftover]
 
     @property
-    def _named(self) -> bool:
+    def _is_about_one_object(self) -> bool:
+        """Whether the question names one pod, workload or job, and is not about all pods."""
         return not self.asked or self.workload is not None or self.names_queued
 
     @property
     def is_overview(self) -> bool:
         """Whether the report lists the causes of many workloads' pods, and there are some."""
-        return bool(self.overview) and not self._named
+        return bool(self.overview) and not self._is_about_one_object
 
     @property
     def shown(self) -> tuple[Explanation, ...]:
         """The explanations, without those that only say that pods wait for Kueue."""
-        return tuple(
-            each for each in self.explanations if any(p.key not in self.gated for p in each.pods)
-        )
+        shown = []
+        for explanation in self.explanations:
+            if any(pod.key not in self.gated for pod in explanation.pods):
+                shown.append(explanation)
+        return tuple(shown)
 
     @property
     def admission(self) -> AdmissionExplanation | None:
-        """The explanation of Kueue's part, which leads the answer about one workload or pod."""
-        return next(iter(self.admissions), None) if self._named else None
+        """Kueue's part of the answer about one workload or pod, which comes first; else None."""
+        return next(iter(self.admissions), None) if self._is_about_one_object else None
 
     @published
     def message(self) -> str:
@@ -204,10 +215,10 @@ class WhyReport(Report, kw_only=True):
             return self.admission.message
         if self.stands_for_workload:
             first = self.explanations[0]
-            pods = _pending_pods(self.alike_count, first)
-            subject = _subject(str(first.owners[0]), first.diagnosis)
+            pods = _describe_pending_pods(self.alike_count, first)
+            subject = _verdict_subject(str(first.owners[0]), first.diagnosis)
             return _with_reason(f"{subject} has {pods}", first.diagnosis.reason, first)
-        if not self.asked:
+        if not self.asked:  # the question is about a single pod
             first = self.explanations[0]
             down = first.diagnosis.down
             return f"{first.message} {down} is down." if down else first.message
@@ -215,148 +226,191 @@ class WhyReport(Report, kw_only=True):
             return self._workload_headline(self.workload)
         if self.full_answer:
             return self.full_answer.message
-        for row in self.overview[:1]:
-            if row.incident is not None:
-                return self._incident_headline(row, row.incident)
+        if self.overview and (incident := self.overview[0].incident) is not None:
+            return self._incident_headline(self.overview[0], incident)
         return self._overview_headline
 
     def _incident_headline(self, row: OverviewRow, incident: Incident) -> str:
-        who = f"{len(row.owners)} workloads"
-        if row.pod_count >= len(row.owners):
+        """Return the verdict if the first row is one fault that holds up several workloads."""
+        subject = f"{len(row.owners)} workloads"
+        if row.pod_count >= len(row.owners):  # a stuck workload may lack no pod
             are_bare = all(owner.kind == BARE_POD for owner in row.owners)
-            who = f"{row.pod_count} pods" if are_bare else f"{row.pod_count} pods of {who}"
-        first = f"{who} wait because {incident.message}."
-        rest = self._overview_headline
-        return f"{first} In all, {rest[0].lower()}{rest[1:]}" if self.overview[1:] else first
+            subject = f"{row.pod_count} pods" if are_bare else f"{row.pod_count} pods of {subject}"
+        sentence = f"{subject} wait because {incident.message}."
+        if len(self.overview) <= 1:
+            return sentence
+        totals = self._overview_headline
+        return f"{sentence} In all, {totals[0].lower()}{totals[1:]}"
 
     @property
     def _overview_headline(self) -> str:
+        """The verdict on all pods, such as "5 pods are Pending, for 2 reasons."."""
         where = "" if self.all_namespaces else f" in {self.asked}"
-        queued = {name for each in self.admissions for name in each.workloads}
-        unknown = sum(len(each.pods) for each in self.shown if each.lacks_status)
-        pending = sum(len(each.pods) for each in self.shown) - unknown
-        waiting = _clauses(
-            (pending, "pod", "is Pending", "are Pending"),
-            (unknown, "pod", "has no status", "have no status"),
-            (len(queued), "workload", "waits for Kueue", "wait for Kueue"),
+        queued_workloads = {name for admission in self.admissions for name in admission.workloads}
+        shown = self.shown
+        no_status_count = sum(len(each.pods) for each in shown if each.lacks_status)
+        pending_count = sum(len(each.pods) for each in shown) - no_status_count
+        waiting = _count_clauses(
+            (pending_count, "pod", "is Pending", "are Pending"),
+            (no_status_count, "pod", "has no status", "have no status"),
+            (len(queued_workloads), "workload", "waits for Kueue", "wait for Kueue"),
         )
-        missing = sum(each.missing for each in self.lacking)
-        rejected = sum(len(group.pods) for group in self.unreplaced)
-        others = _clauses(
-            (missing, "more pod" if self.shown else "pod", "is not created", "are not created"),
+        missing_count = sum(workload.missing for workload in self.lacking)
+        rejected_count = sum(len(group.pods) for group in self.unreplaced)
+        faults = _count_clauses(
+            (missing_count, "more pod" if shown else "pod", "is not created", "are not created"),
             (len(self.stuck), "workload", "is stuck", "are stuck"),
-            (rejected, "pod", "was rejected by a kubelet", "were rejected by a kubelet"),
+            (rejected_count, "pod", "was rejected by a kubelet", "were rejected by a kubelet"),
         )
         if not waiting:
-            where = where or (" in the input" if self.lacks_pods else " in any namespace")
-            none = f"No pod {'was found' if self.is_empty else 'is Pending'}{where}"
-            silence = silence_of(self.dead_nodes.nodes) if self.dead_nodes else ""
-            crashes = _clauses((len(self.crashing), "pod", "crashes", "crash"))
-            held = noun_and_names("node", [node.name for node in self.held_nodes])
-            drain = f"{held} cannot be drained now" if self.held_nodes else ""
-            signs = self.shown_instead or silence, drain, *crashes, loss_clause(self.effects)
-            others = others or list(filter(None, signs))
-            return f"{none}, but {join_names(others)}." if others else f"{none}."
-        if len(others) > 1:  # the number of reasons would make the sentence too long
-            return f"{join_names([*waiting, *others])}{where}."
-        reasons = f"for {format_count(self._reason_count, 'reason')}"
-        also = "".join(f", and {clause}" for clause in others)
-        return f"{join_names(waiting)}{where}, {reasons}{also}."
+            if not where:
+                where = " in the input" if self.lacks_pods else " in any namespace"
+            no_pod = f"No pod {'was found' if self.is_empty else 'is Pending'}{where}"
+            problems = faults or self._warning_signs()
+            return f"{no_pod}, but {join_names(problems)}." if problems else f"{no_pod}."
+        if len(faults) > 1:  # the number of reasons would make the sentence too long
+            return f"{join_names([*waiting, *faults])}{where}."
+        reasons = format_count(self._reason_count, "reason")
+        and_fault = f", and {faults[0]}" if faults else ""
+        return f"{join_names(waiting)}{where}, for {reasons}{and_fault}."
+
+    def _warning_signs(self) -> list[str]:
+        """Return clauses on what is wrong although no pod waits, such as dead nodes or crashes."""
+        clauses = []
+        if self.shown_instead:
+            clauses.append(self.shown_instead)
+        elif self.dead_nodes:
+            clauses.append(silence_of(self.dead_nodes.nodes))
+        if self.held_nodes:
+            nodes = noun_and_names("node", [node.name for node in self.held_nodes])
+            clauses.append(f"{nodes} cannot be drained now")
+        clauses += _count_clauses((len(self.crashing), "pod", "crashes", "crash"))
+        clauses.append(loss_clause(self.effects))
+        return list(filter(None, clauses))
 
     @property
     def has_one_answer(self) -> bool:
-        """Whether all pods of a workload lack only room, and fix 1 for the first helps them all."""
-        first = self.featured_explanation
-        if first is None or self.workload is None or self.admissions or self.rejected:
+        """Whether one fix solves all of a workload's explanations, so that they count as one.
+
+        That is so if all pods lack only room, and the first fix of the featured explanation helps
+        them all.
+        """
+        featured = self.featured_explanation
+        if featured is None or self.workload is None or self.admissions or self.rejected:
             return False
-        outcomes = (fix.outcome for fix in (first.fixes.items[:1] if first.fixes else ()))
-        helps_all = any(each and each.reaches_goal for each in outcomes)
-        is_full = all(each.situation is Situation.FULL_NOW for each in self.explanations)
-        return helps_all and is_full
+        if not (featured.fixes and featured.fixes.items):
+            return False
+        outcome = featured.fixes.items[0].outcome
+        helps_all = outcome is not None and outcome.reaches_goal
+        return helps_all and self._all_lack_room
+
+    @property
+    def _all_lack_room(self) -> bool:
+        """Whether every explained pod would fit some node, if other pods did not fill that node."""
+        return all(explanation.situation is Situation.FULL_NOW for explanation in self.explanations)
 
     @property
     def settled_before_fixes(self) -> Settled | None:
-        """How much of a workload's card no fix changes; None if even its verdict may change."""
-        is_full = all(each.situation is Situation.FULL_NOW for each in self.explanations)
-        if is_full and self.explanations[1:]:  # see `has_one_answer`
-            return None
-        state = self.workload if self.pod_count else None
-        has_fix_rows = state is not None and (state.fixes.items or state.is_fault or state.missing)
+        """The last part of a workload's answer that can be shown before the fixes are known.
+
+        It is None if even the verdict may still change.
+        """
+        if self._all_lack_room and len(self.explanations) > 1:
+            return None  # the verdict depends on `has_one_answer`, and that on the first fix
+        workload = self.workload
+        if workload is None or not self.pod_count:
+            return Settled.OUTLOOK
+        # Beside Pending pods, a fix for the workload itself is shown among the rows.
+        has_fix_rows = workload.fixes.items or workload.is_fault or workload.missing
         return Settled.VERDICT if has_fix_rows else Settled.OUTLOOK
 
     @property
     def _reason_count(self) -> int:
+        """The number of different causes for which pods are Pending or wait for Kueue."""
         if self.is_overview:
-            return sum(not row.state for row in self.overview)
+            return sum(not row.state for row in self.overview)  # other rows have a state
         return len(overview_rows(self.shown, (), (), self.admissions))
 
-    def _workload_headline(self, state: ExplainedWorkload) -> str:
+    def _workload_headline(self, workload: ExplainedWorkload) -> str:
+        """Return the verdict on the workload that was asked about, with its Pending pods."""
         if not self.pod_count:
-            return workload_headline(state)
-        verb = _HAS_PODS.get(state.kind, "has")
+            return workload_headline(workload)
         first = self.featured_explanation or self.explanations[0]
-        pending = (
-            f"{_subject(self.asked, first.diagnosis)} {verb} {_pending_pods(self.pod_count, first)}"
-        )
+        subject = _verdict_subject(self.asked, first.diagnosis)
+        verb = _VERBS_BY_KIND.get(workload.kind, "has")
+        has_pods = f"{subject} {verb} {_describe_pending_pods(self.pod_count, first)}"
         if self._reason_count > 1 and not self.has_one_answer:
             cause = f"Pod {first.pod.name}: {first.diagnosis.reason or first.diagnosis.state}"
-            return f"{pending}, for {self._reason_count} reasons. {cause}."
-        is_partial = self.overview and self.overview[0].placed_count is not None
-        sizes_differ = first.diagnosis.code == "pod-too-large" and self.explanations[1:]
-        is_per_pod = workload_kind(state.kind).one_per_node or sizes_differ
-        if self.pod_count > 1 and (is_per_pod or self._reason_count > 1) and not is_partial:
-            pending += f", such as {first.pod.name}"
-        reason = self.overview[0].message if is_partial else first.diagnosis.reason
-        return _with_reason(pending, reason, first)
+            return f"{has_pods}, for {self._reason_count} reasons. {cause}."
+        if self.overview and self.overview[0].placed_count is not None:
+            # Each pod fits by itself, but not all of them do. Only the overview's row says that.
+            return _with_reason(has_pods, self.overview[0].message, first)
+        # Name the pod if the reason may hold only for that pod, as in a DaemonSet.
+        sizes_differ = first.diagnosis.code == "pod-too-large" and len(self.explanations) > 1
+        is_per_pod = workload_kind(workload.kind).one_per_node or sizes_differ
+        if self.pod_count > 1 and (is_per_pod or self._reason_count > 1):
+            has_pods += f", such as {first.pod.name}"
+        return _with_reason(has_pods, first.diagnosis.reason, first)
 
     @property
     def featured_explanation(self) -> Explanation | None:
         """The one explanation that is shown in full, even without --details.
 
-        None if the report is an overview of all Pending pods.
+        None if the report is an overview of all Pending pods, if it explains no pod, or if the
+        workload still waits for quota from Kueue.
         """
         if self.admission is not None and not self.admission.has_quota:
             return None
-        return next(iter(self.shown), None) if self._named else None
+        return next(iter(self.shown), None) if self._is_about_one_object else None
 
     @property
     def shown_workload(self) -> ExplainedWorkload | None:
-        """The workload that was asked about, unless Kueue's explanation stands for its own."""
-        state = self.workload
-        return None if state is None or (self.admissions and not state.missing) else state
+        """The workload that was asked about; None if Kueue's explanation replaces its own."""
+        workload = self.workload
+        if workload is None or (self.admissions and not workload.missing):
+            return None
+        return workload
 
     @published
     def creation_fixes(self) -> Fixes | None:
         """What to do about the workload or the input, and not about a pod; null if nothing."""
         if self.workload is None or self.admissions or not self.workload.fixes.items:
             return self.next_steps
-        has_numbers = all(each.fixes is not None for each in self.shown)  # theirs come first
-        return self.workload.fixes if has_numbers else None
+        # These fixes are numbered after those of the pods, so all of those must be known first.
+        are_pod_fixes_known = all(explanation.fixes is not None for explanation in self.shown)
+        return self.workload.fixes if are_pod_fixes_known else None
 
     @property
     def footer(self) -> str:
         """Sentences that name the replayed scheduler, and say if the real one agrees."""
-        if kueue := next(filter(None, (each.replayed_with for each in self.admissions)), ""):
-            nodes = self.shown or any(each.nodes_replayed for each in self.admissions)
-            return f"Replayed with {kueue}{f' and {self.scheduler_name}' if nodes else ''}."
+        kueue_versions = (admission.replayed_with for admission in self.admissions)
+        if kueue := next(filter(None, kueue_versions), ""):
+            if self.shown or any(admission.nodes_replayed for admission in self.admissions):
+                return f"Replayed with {kueue} and {self.scheduler_name}."
+            return f"Replayed with {kueue}."
         if self.admissions and not self.shown:
             return "Kueue was not replayed."
-        if not any(each.was_replayed for each in self.explanations):
+        if not any(explanation.was_replayed for explanation in self.explanations):
             fixes = self.creation_fixes.items if self.creation_fixes else ()
             if any(fix.replayed for fix in fixes):
                 return f"Simulated with {self.scheduler_name}."
             return "The scheduler was not replayed."
-        results = {status for each in self.explanations for status in each.agreements}
-        agrees = " Your scheduler's message agrees." if results == {AgreementStatus.AGREES} else ""
-        return f"Replayed with {self.scheduler_name}.{agrees}"
+        statuses = {
+            status for explanation in self.explanations for status in explanation.agreements
+        }
+        if statuses == {AgreementStatus.AGREES}:
+            return f"Replayed with {self.scheduler_name}. Your scheduler's message agrees."
+        return f"Replayed with {self.scheduler_name}."
 
     @property
     def recorded(self) -> str:
-        """A sentence on how many pods have a real scheduler message that matches."""
+        """A sentence on how many pods have a matching message from the real scheduler, or ""."""
         total: Counter[AgreementStatus] = Counter()
         for explanation in self.explanations:
             total.update(explanation.agreements)
-        counts = [f"{total[status]} {word}" for status, word in _RECORDED.items() if total[status]]
+        counts = [
+            f"{total[status]} {word}" for status, word in _AGREEMENT_WORDS.items() if total[status]
+        ]
         return f"Recorded messages: {', '.join(counts)}." if counts else ""
 
     def fix(self, number: int) -> Fix:
@@ -369,6 +423,7 @@ class WhyReport(Report, kw_only=True):
 
     def numbers(self, fixes: Fixes) -> list[int]:
         """Return the number that each of these fixes has within the whole report."""
+        # Two explanations can have equal fixes, so compare by identity.
         ids = list(map(id, self.numbered_fixes))
         return [ids.index(id(fix)) + 1 for fix in fixes.items]
 
@@ -379,87 +434,96 @@ class WhyReport(Report, kw_only=True):
         The extra fixes from --all-fixes come last, so that this option does not renumber the
         others.
         """
-        found = filter(
-            None,
-            [
-                *(e.fixes for e in self.admissions),
-                *(e.fixes for e in self.shown),
-                self.creation_fixes,
-            ],
-        )
-        return sorted(
-            (fix for fixes in found for fix in fixes.items),
-            key=lambda fix: fix.rule == LONGER_SEARCH,
-        )
+        search_results = [
+            *(admission.fixes for admission in self.admissions),
+            *(explanation.fixes for explanation in self.shown),
+            self.creation_fixes,
+        ]
+        all_fixes = [fix for fixes in filter(None, search_results) for fix in fixes.items]
+        return sorted(all_fixes, key=lambda fix: fix.rule == LONGER_SEARCH)
 
 
-def _subject(name: str, diagnosis: ReportedDiagnosis) -> str:
+def _shows_problem(explanation: Explanation) -> bool:
+    """Return whether a pod is unscheduled, does not start on its node, or no longer fits it."""
+    if explanation.situation.finding or explanation.stuck:
+        return True
+    return explanation.placement is not None and bool(explanation.placement.drift)
+
+
+def _verdict_subject(name: str, diagnosis: ReportedDiagnosis) -> str:
     """Return the words before the verb of a verdict, such as "Deployment shop/web is down and"."""
     return f"{name} is down and" if diagnosis.down and str(diagnosis.down) == name else name
 
 
-def _pending_pods(count: int, first: Explanation) -> str:
-    """Return words such as "3 Pending pods". A single one with a lasting name is named."""
+def _describe_pending_pods(count: int, first: Explanation) -> str:
+    """Return words such as "3 Pending pods", or "1 Pending pod, db-0" for a StatefulSet."""
     pods = format_count(count, "pod" if first.lacks_status else "Pending pod")
-    has_name = any(workload_kind(owner.kind).has_ordinals for owner in first.owners[:1])
-    return f"{pods}, {first.pod.name}" if count == 1 and has_name else pods
+    # A name with an ordinal is worth mentioning, because the pod's replacement gets it too.
+    if count == 1 and first.owners and workload_kind(first.owners[0].kind).has_ordinals:
+        return f"{pods}, {first.pod.name}"
+    return pods
 
 
 def _with_reason(has_pods: str, reason: str, first: Explanation) -> str:
-    """Return the sentence that a workload has pods that wait, and why."""
+    """End a clause such as "Deployment shop/web has 3 Pending pods" with the reason."""
     if first.lacks_status:
         return f"{has_pods} whose state is not known: the input has no status."
     return f"{has_pods}: {reason}."
 
 
-def _clauses(*counts: tuple[int, str, str, str]) -> list[str]:
-    """Return a clause for each (count, noun, singular, plural) whose count is not 0."""
+def _count_clauses(*counts: tuple[int, str, str, str]) -> list[str]:
+    """Return a clause such as "2 pods are Pending" for each count that is not 0.
+
+    Each argument is (count, noun, predicate in the singular, predicate in the plural).
+    """
     return [
-        f"{format_count(n, noun)} {inflect(n, one, many)}" for n, noun, one, many in counts if n
+        f"{format_count(count, noun)} {inflect(count, singular, plural)}"
+        for count, noun, singular, plural in counts
+        if count
     ]
 
 
-def workload_details(state: ExplainedWorkload) -> Iterator[TopicParagraph]:
-    """Yield the whole messages on a workload's uncreated pods, and all its leads."""
-    yield from ((Topic.DETAILS, cause.message) for cause in state.not_created)
-    yield from (
-        (Topic.LEAD, f"{lead.message} ({lead.certainty})") for lead in state.diagnosis.leads
-    )
+def workload_details(workload: ExplainedWorkload) -> Iterator[TopicParagraph]:
+    """Yield the full messages on why a workload's pods are not created, and its leads.
+
+    A lead is a fact that may be behind the diagnosis, such as a broken component.
+    """
+    for cause in workload.not_created:
+        yield Topic.DETAILS, cause.message
+    for lead in workload.diagnosis.leads:
+        yield Topic.LEAD, f"{lead.message} ({lead.certainty})"
 
 
-def workload_headline(state: ExplainedWorkload) -> str:
-    """Return the sentence on a workload itself."""
-    key = f"{state.namespace}/{state.name}".removeprefix("/")
-    subject = _subject(f"{state.kind} {key}", state.diagnosis)
-    return f"{subject} {state.diagnosis.state}: {state.diagnosis.reason}."
+def workload_headline(workload: ExplainedWorkload) -> str:
+    """Return the verdict on a workload itself, as opposed to one on its Pending pods."""
+    key = f"{workload.namespace}/{workload.name}".removeprefix("/")  # it may have no namespace
+    subject = _verdict_subject(f"{workload.kind} {key}", workload.diagnosis)
+    return f"{subject} {workload.diagnosis.state}: {workload.diagnosis.reason}."
 
 
 def dead_node_rows(dead: DeadNodes, *, has_others: bool, is_said: bool) -> Iterator[Row]:
-    """Yield what an overview says of dead nodes. Their pods are not Pending, so no entry does.
+    """Yield the rows on nodes that do not respond, and on the pods that are still on them.
 
-    `is_said` tells that the overview lists the workloads that wait for a Terminating pod.
+    Two flags move rows to --details. `has_others` says that the overview has other problems to
+    show. `is_said` says that it already lists the workloads that wait for a Terminating pod.
     """
-    pods = f"{format_count(len(dead.pods), 'pod')} of {join_few_names(dead.workloads)}"
+    silence = silence_of(dead.nodes)  # a clause that says which nodes do not respond
     if dead.terminating:
+        verb = inflect(len(dead.nodes), "holds", "hold")
         count = format_count(len(dead.terminating), "Terminating pod")
-        holds = (
-            f"{inflect(len(dead.nodes), 'holds', 'hold')} "
-            f"{count}: {join_few_names(dead.terminating)}"
-        )
-        yield Row(Label.NODES, f"{silence_of(dead.nodes)}, and {holds}", is_detail=is_said)
+        text = f"{silence}, and {verb} {count}: {join_few_names(dead.terminating)}"
+        yield Row(Label.NODES, text, is_detail=is_said)
     if dead.waiting:
-        creates = (
-            f"{join_few_names(dead.waiting)} {inflect(len(dead.waiting), 'creates', 'create')}"
-        )
-        yield Row(
-            Label.THEN, f"{creates} no replacement until the old pod is gone", is_detail=is_said
-        )
-    if dead.terminating and not dead.harms_workload:
+        # A StatefulSet reuses the name of a pod, so it cannot replace a pod that still exists.
+        verb = inflect(len(dead.waiting), "creates", "create")
+        text = f"{join_few_names(dead.waiting)} {verb} no replacement until the old pod is gone"
+        yield Row(Label.THEN, text, is_detail=is_said)
+    if not dead.harms_workload:  # only daemons and static pods run there
+        if not dead.terminating:
+            yield Row(Label.NODES, f"{silence}, with only daemons", is_detail=has_others)
         return
-    if not dead.harms_workload:
-        yield Row(Label.NODES, f"{silence_of(dead.nodes)}, with only daemons", is_detail=has_others)
-        return
-    yield Row(Label.NODES, f"{silence_of(dead.nodes)}, with {pods}")
+    pods = format_count(len(dead.pods), "pod")
+    yield Row(Label.NODES, f"{silence}, with {pods} of {join_few_names(dead.workloads)}")
     if dead.down:
         verb = inflect(len(dead.down), "has", "have")
         yield Row(Label.NODES, f"{join_few_names(dead.down)} {verb} no Ready pod on another node")

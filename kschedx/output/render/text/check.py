@@ -1,9 +1,15 @@
-"""Renders a CheckReport as text, each problem as a card that begins like a compiler's error."""
+"""Renders the report of `kschedx check` for the terminal.
+
+Each problem begins like a compiler's error: a headline such as "error[unschedulable]: ...", the
+position in the manifests, and the faulty line underlined with "^^^". The problem's "card" follows,
+which has the facts and the fixes. Notes and a summary end the output.
+
+The "gutter" is the width of the column of line numbers, to the left of a manifest excerpt.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-from itertools import islice
+from collections.abc import Iterable, Sequence
 from typing import Final
 
 from rich.cells import cell_len
@@ -24,8 +30,8 @@ from kschedx.output.reports.cards.check import by_kind, problem_card, summary_of
 from kschedx.output.reports.check import Affected, CheckReport, Coverage, Problem
 
 _MIN_GUTTER: Final = 2
-_MAX_NOTED: Final = 5
-"""The number of objects that a note lists without --details."""
+_MAX_OBJECTS_OF_NOTE: Final = 5
+"""The number of objects that a problem of severity "note" lists without --details."""
 
 
 def render_check(report: CheckReport, style: Style, *, verbose: bool = False) -> str:
@@ -37,37 +43,54 @@ def render_check(report: CheckReport, style: Style, *, verbose: bool = False) ->
     """
     page = Page(style)
     tone = tones.of_check(report)
-    everything = verbose or style.details
-    if not report.findings and not everything:
+    shows_everything = verbose or style.details
+    if not report.findings and not shows_everything:
         _write_clean_pass(page, report, tone)
         return page.text()
-    for alike in (
-        ([each] for each in report.problems) if style.details else by_kind(report.problems)
-    ):
-        if alike[1:]:
-            _write_headline(page, alike[0], summary_of(alike))
+    _write_problems(page, report.problems)
+    _write_notes(page, report, shows_everything=shows_everything)
+    if style.details and report.coverage and report.coverage.parts:
+        _write_repository_parts(page, report.coverage)
+    page.prose(" ".join((report.message, *map(as_sentence, report.left_out))), style=tone)
+    scheduler_sentence = f"Simulated with {report.scheduler_name}."
+    if verbose and not style.details:  # with --details, the footer has this sentence
+        page.prose(scheduler_sentence, style="quiet")
+    write_footer(page, [scheduler_sentence])
+    return page.text()
+
+
+def _write_problems(page: Page, problems: Iterable[Problem]) -> None:
+    """Write all problems. Without --details, several similar notes share one headline."""
+    groups: Iterable[Sequence[Problem]]
+    groups = [[problem] for problem in problems] if page.style.details else by_kind(problems)
+    for group in groups:
+        if len(group) > 1:
+            _write_headline(page, group[0], summary_of(group))
         else:
-            _write_problem(page, alike[0])
+            _write_problem(page, group[0])
         page.gap()
-    notes = [note for note in report.notes if everything or note not in report.minor_notes]
-    notes += [f"it assumes {row.text}" for row in assumption_rows(report.assumptions) if everything]
-    notes += [f"as in the base, {message}" for message in report.known if everything]
+
+
+def _write_notes(page: Page, report: CheckReport, *, shows_everything: bool) -> None:
+    """Write the lines that begin with "note:".
+
+    `shows_everything` adds the minor notes, the assumptions, and the findings that the manifests of
+    --base have too.
+    """
+    if shows_everything:
+        notes = list(report.notes)
+        notes += [f"it assumes {row.text}" for row in assumption_rows(report.assumptions)]
+        notes += [f"as in the base, {message}" for message in report.known]
+    else:
+        notes = [note for note in report.notes if note not in report.minor_notes]
     for note in notes:
         page.prose(note, prefix="note: ")
     if notes:
         page.gap()
-    if style.details and report.coverage and report.coverage.parts:
-        _write_parts(page, report.coverage)
-    page.prose(" ".join((report.message, *map(as_sentence, report.left_out))), style=tone)
-    simulated = f"Simulated with {report.scheduler_name}."
-    if verbose and not style.details:
-        page.prose(simulated, style="quiet")
-    write_footer(page, [simulated])
-    return page.text()
 
 
-def _write_parts(page: Page, coverage: Coverage) -> None:
-    """Write what became of each kustomization, chart, helmfile, release and application."""
+def _write_repository_parts(page: Page, coverage: Coverage) -> None:
+    """Write whether each kustomization, chart, helmfile, release and application was checked."""
     page.prose(coverage.totals, style="headline")
     width = max(len(part.state) for part in coverage.parts)
     for part in coverage.parts:
@@ -77,69 +100,85 @@ def _write_parts(page: Page, coverage: Coverage) -> None:
 
 
 def _write_clean_pass(page: Page, report: CheckReport, tone: str) -> None:
-    """Write the summary and what was read, and below them what the check does not cover."""
-    line = " ".join((report.message, *map(as_sentence, (*report.deletions, *report.left_out))))
+    """Write the short output of a check without findings.
+
+    It has the summary and what was read, and below them what the check does not cover.
+    """
+    summary = " ".join((report.message, *map(as_sentence, (*report.deletions, *report.left_out))))
     source = source_sentence(page)
-    if cell_len(f"{line} {source}") <= min(page.width, PIPE_WIDTH):
-        page.write_parts((line, tone), (f" {source}".rstrip(), "quiet"), indent=0)
+    if cell_len(f"{summary} {source}") <= min(page.width, PIPE_WIDTH):
+        page.write_parts((summary, tone), (f" {source}".rstrip(), "quiet"), indent=0)
     else:
-        page.prose(line, style=tone)
+        page.prose(summary, style=tone)
         page.prose(source, style="quiet")
     if report.rolled_out:
         page.prose(f"It rolls out {join_few_names(list(map(str, report.rolled_out)))}.")
-    for row in islice(assumption_rows(report.assumptions), 1):
-        page.prose(f"It assumes {row.text}.")
+    # The first row sums up all assumptions.
+    first_assumption = next(assumption_rows(report.assumptions), None)
+    if first_assumption is not None:
+        page.prose(f"It assumes {first_assumption.text}.")
     for note in report.limits:
         page.prose(as_sentence(note))
+    # A snapshot keeps no commands or environment variables, so only --base can show their change.
     if names := join_names(list(map(str, report.seem_unchanged))):
         page.prose(f"A change of only arguments or environment is not seen: no --base has {names}.")
 
 
 def _write_problem(page: Page, problem: Problem) -> None:
+    """Write a problem's headline, its position, the manifest excerpt, its facts and its fixes."""
     field = problem.field
     gutter = max(_MIN_GUTTER, len(str(field.line)) if field else 0)
-    is_beside = field is not None and _fits_beside(page, field, problem.label, gutter)
-    _write_headline(page, problem, problem.headline if is_beside else problem.message)
-    if problem.objects[1:]:
-        is_cut = problem.severity is Severity.NOTE and not page.style.details
-        shown = problem.objects[:_MAX_NOTED] if is_cut else problem.objects
+    # The label says why the problem occurs. It stands after the "^^^" if there is room. Otherwise
+    # the first line has it, because `message` is the headline and the label.
+    is_label_in_excerpt = field is not None and _label_fits_beside(
+        page, field, problem.label, gutter
+    )
+    _write_headline(page, problem, problem.headline if is_label_in_excerpt else problem.message)
+    if len(problem.objects) > 1:
+        is_shortened = problem.severity is Severity.NOTE and not page.style.details
+        shown = problem.objects[:_MAX_OBJECTS_OF_NOTE] if is_shortened else problem.objects
         _write_objects(page, shown, gutter)
-        if rest := len(problem.objects) - len(shown):
-            page.prose(f"and {rest} more", style="quiet", indent=gutter + 4)
+        if omitted_count := len(problem.objects) - len(shown):
+            page.prose(f"and {omitted_count} more", style="quiet", indent=gutter + 4)
     elif problem.position:
         page.write_unwrapped(f"--> {problem.position}", style="quiet", indent=gutter)
     if field is not None:
-        label = problem.label if is_beside else ""
+        label = problem.label if is_label_in_excerpt else ""
         _write_excerpt(page, field, label, gutter, tones.SEVERITIES[problem.severity])
     card = problem_card(problem)
     write_below_verdict(page, card if page.style.details else within_one_screen(card, page.style))
 
 
 def _write_headline(page: Page, problem: Problem, headline: str) -> None:
-    start = f"{problem.severity.value}[{problem.rule}]"
+    """Write the headline after a coloured prefix such as "error[unschedulable]"."""
+    prefix = f"{problem.severity.value}[{problem.rule}]"
     width = min(page.width, PIPE_WIDTH)
-    first, *rest = wrap(f"{start}: {page.short(headline)}", width, later=" " * (_MIN_GUTTER + 2))
+    first_line, *later_lines = wrap(
+        f"{prefix}: {page.short(headline)}", width, later=" " * (_MIN_GUTTER + 2)
+    )
     tone = tones.SEVERITIES[problem.severity]
-    page.write_parts((start, tone), (first.removeprefix(start), "headline"), indent=0)
-    for text in rest:
-        page.write_unwrapped(text, style="headline", indent=0)
+    page.write_parts((prefix, tone), (first_line.removeprefix(prefix), "headline"), indent=0)
+    for line in later_lines:
+        page.write_unwrapped(line, style="headline", indent=0)
 
 
 def _write_objects(page: Page, objects: Iterable[Affected], gutter: int) -> None:
-    """Write the place and the name of each object, and what the problem does to it."""
-    for item in objects:
-        place = f"--> {item.position}  " if item.position else "--> "
-        name = str(item.object)
-        if item.place and item.object.name == item.place.file:
-            place = place.rstrip()
+    """Write the position and the name of each object, and what the problem does to the object."""
+    for affected in objects:
+        pointer = f"--> {affected.position}  " if affected.position else "--> "
+        name = str(affected.object)
+        is_named_after_file = affected.place and affected.object.name == affected.place.file
+        if is_named_after_file:  # the position has the name already
+            pointer = pointer.rstrip()
             name = ""
-        fits = gutter + cell_len(f"{place}{name}  {item.effect}") <= page.width
-        effect = f"  {item.effect}" if fits else ""
-        page.write_parts((place, "quiet"), (name, "name"), (effect, ""), indent=gutter)
-        page.prose("" if fits else item.effect, indent=gutter + 4)
+        effect_fits = gutter + cell_len(f"{pointer}{name}  {affected.effect}") <= page.width
+        effect = f"  {affected.effect}" if effect_fits else ""
+        page.write_parts((pointer, "quiet"), (name, "name"), (effect, ""), indent=gutter)
+        if not effect_fits:
+            page.prose(affected.effect, indent=gutter + 4)
 
 
-def _fits_beside(page: Page, field: ManifestField, label: str, gutter: int) -> bool:
+def _label_fits_beside(page: Page, field: ManifestField, label: str, gutter: int) -> bool:
     """Return whether the label fits the line that underlines the field."""
     line = f"{'':>{gutter}} | {field.before}{field.text} {page.short(label)}"
     return cell_len(line) <= min(page.width, PIPE_WIDTH)

@@ -1,4 +1,8 @@
-"""Renders a DrainReport as text."""
+"""Renders the report of a simulated drain or node upgrade for the terminal.
+
+The short answer is the "card": the verdict, the facts that decide it, and the fixes. --details adds
+a timeline and a table of the PodDisruptionBudgets, which this module lays out.
+"""
 
 from collections.abc import Sequence
 from functools import partial
@@ -24,44 +28,52 @@ _MAX_ROWS: Final = 20
 def render_drain(report: DrainReport, style: Style) -> str:
     """Render a drain report as text. Only commands and long names exceed the width."""
     card = drain_card(report, details=style.details)
-    return render_card(
-        card, style, partial(write_details, report=report) if style.details else None
-    )
+    if style.details:
+        return render_card(card, style, partial(write_details, report=report))
+    return render_card(card, style)
 
 
 def write_details(page: Page, report: DrainReport) -> None:
-    """Write what --details adds to the card of a drain."""
+    """Write what --details adds to the card of a drain.
+
+    The details describe the simulation in which events happen in the least favourable order.
+    """
     run = report.worst
     page.heading(report.title)
-    if not report.outcome.finding:
-        page.prose(
-            f"The {report.noun} takes {format_duration(run.seconds)}.",
-            indent=2,
-        )
-    events = [(format_duration(e.at_seconds), e.message, e.detail) for e in run.timeline]
+    may_get_stuck = report.outcome.finding
+    if not may_get_stuck:
+        page.prose(f"The {report.noun} takes {format_duration(run.seconds)}.", indent=2)
+    events = [
+        (format_duration(event.at_seconds), event.message, event.detail) for event in run.timeline
+    ]
     page.timeline(events, max_events=_MAX_EVENTS)
-    lost = [f"{w.workload}: {w.reason}" for w in run.workloads if w.after < w.before and w.reason]
-    lines = [run.reason, *run.not_checked, *run.held_by[:_MAX_ROWS], *lost[:_MAX_ROWS]]
-    if report.blocking_budgets[1:]:
-        lines.append(f"blocking budgets: {', '.join(report.blocking_budgets)}")
+    losses = [
+        f"{workload.workload}: {workload.reason}"
+        for workload in run.workloads
+        if workload.after < workload.before and workload.reason
+    ]
+    bullets = [run.reason, *run.not_checked, *run.held_by[:_MAX_ROWS], *losses[:_MAX_ROWS]]
+    if len(report.blocking_budgets) > 1:
+        bullets.append(f"blocking budgets: {', '.join(report.blocking_budgets)}")
     if run.lost_claims:
-        lines.append(f"claims that lose their data: {', '.join(run.lost_claims)}")
-    for line in filter(None, lines):
-        page.prose(line, indent=2, prefix="- ")
+        bullets.append(f"claims that lose their data: {', '.join(run.lost_claims)}")
+    for bullet in filter(None, bullets):
+        page.prose(bullet, indent=2, prefix="- ")
     _write_budgets(page, run.budgets)
-    assumed = [("Assumed", text) for text in report.assumptions]
-    page.block([*assumed, ("Simulated", report.search.message)])
+    assumptions = [("Assumed", text) for text in report.assumptions]
+    page.block([*assumptions, ("Simulated", report.search.message)])
 
 
 def _write_budgets(page: Page, budgets: Sequence[BudgetUse]) -> None:
+    """Write the table of the PodDisruptionBudgets that cover pods on the drained nodes."""
     if not budgets:
         return
     page.gap()
-    numbers = ["pods", "Ready", "needs", "allowed", "refused"]
-    rows = table(["PodDisruptionBudget", "rule", *numbers], right=numbers)
-    for each in budgets[:_MAX_ROWS]:
-        counts = (each.pods, each.healthy, each.needed, each.allowed, each.refused)
-        rows.add_row(each.budget, each.rule, *map(str, counts))
-    page.write(rows, indent=2)
+    number_columns = ["pods", "Ready", "needs", "allowed", "refused"]
+    budget_table = table(["PodDisruptionBudget", "rule", *number_columns], right=number_columns)
+    for usage in budgets[:_MAX_ROWS]:
+        counts = (usage.pods, usage.healthy, usage.needed, usage.allowed, usage.refused)
+        budget_table.add_row(usage.budget, usage.rule, *map(str, counts))
+    page.write(budget_table, indent=2)
     if len(budgets) > _MAX_ROWS:
         page.write(Text(f"... {len(budgets) - _MAX_ROWS} more, all in -o json"), indent=2)

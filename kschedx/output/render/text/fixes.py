@@ -1,4 +1,9 @@
-"""Renders fixes as text, each with its effect and its commands."""
+"""Renders one fix as a shell script, which is the output of the option `--fix N`.
+
+The script begins with comments that say what the fix does, and with its "rows": labelled facts such
+as "Result" and "Harm". Any read-only commands that confirm the cause follow, and then the commands
+that make the change.
+"""
 
 from collections.abc import Iterator, Sequence
 from itertools import groupby
@@ -10,7 +15,8 @@ from kschedx.diagnosis.rows.row import Label
 from kschedx.model.cluster.printed_commands import with_source
 from kschedx.output.render.text.page import PIPE_WIDTH, wrap
 
-_WIDTH: Final = PIPE_WIDTH - len("# ")
+_COMMENT_WIDTH: Final = PIPE_WIDTH - len("# ")
+"""The width of the text in a comment line."""
 
 
 def render_fix(fix: Fix, arguments: Sequence[str] = ()) -> str:
@@ -19,26 +25,30 @@ def render_fix(fix: Fix, arguments: Sequence[str] = ()) -> str:
     `arguments` is the user's command line. Any kschedx command in the script gets the same cluster
     or snapshot options.
     """
-    comments = [*wrap(fix.action, _WIDTH), *_row_lines(fix)]
+    comments = [*wrap(fix.action, _COMMENT_WIDTH), *_row_lines(fix)]
     if fix.diffs and not fix.commands:
         comments.append("This fix has no command, so make the change by hand.")
     if fix.confirm_heading:
         comments.append(fix.confirm_heading)
-    confirm = (with_source(command, arguments) for command in fix.confirm_commands)
-    lines = [*(f"# {line}" for line in comments), *confirm]
+    confirm_commands = (with_source(command, arguments) for command in fix.confirm_commands)
+    lines = [*(f"# {line}" for line in comments), *confirm_commands]
     for command in fix.script:
         lines += [command] if command.startswith("#") else script_lines(command)
     return "\n".join(lines) + "\n"
 
 
 def _row_lines(fix: Fix) -> Iterator[str]:
-    """Yield the aligned rows of the short answer, without those that the script replaces."""
+    """Yield the lines of the fix's rows, with the labels in one column and the texts in another.
+
+    The rows that need --details are left out. So are the Run and Wait rows, because the script
+    itself has those steps.
+    """
     rows = [row for row in fix.rows if not (row.is_detail or row.label in (Label.RUN, Label.WAIT))]
-    width = max((len(row.label) for row in rows), default=0)
-    for label, same in groupby(rows, key=lambda row: row.label):
-        start = f"  {label:<{width}}  "
-        for row in same:
-            diff = row.lines if label is Label.IN_GIT else ()
-            for line in (*wrap(row.text, _WIDTH - len(start)), *diff):
-                yield start + line
-                start = " " * len(start)
+    label_width = max((len(row.label) for row in rows), default=0)
+    for label, rows_with_label in groupby(rows, key=lambda row: row.label):
+        prefix = f"  {label:<{label_width}}  "
+        for row in rows_with_label:
+            diff_lines = row.lines if label is Label.IN_GIT else ()
+            for line in (*wrap(row.text, _COMMENT_WIDTH - len(prefix)), *diff_lines):
+                yield prefix + line
+                prefix = " " * len(prefix)  # only the first line shows the label

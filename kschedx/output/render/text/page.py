@@ -1,6 +1,10 @@
 """Lays out text for the terminal at a given width, with or without colour.
 
-The module `card` lays out an answer with it.
+A renderer creates a `Page`, writes prose and tables to it, and takes the result from `Page.text`.
+Lines wrap only at spaces, so that users can copy names. The library rich is imported only where it
+is needed, because a short answer without colours starts faster without it.
+
+`Style` holds the settings of the whole output, while a string named `style` is a key of `THEME`.
 """
 
 from __future__ import annotations
@@ -37,7 +41,7 @@ THEME: Final = {
 Only the terminal's own 16 colours are used, so that light and dark backgrounds both work.
 """
 PIPE_WIDTH: Final = 100
-"""The page width if the output is not a terminal."""
+"""The page width if the output is not a terminal. It also limits prose on a wide terminal."""
 MIN_WIDTH: Final = 60
 NARROW: Final = 80
 """Below this width, each row of a wide table is written as several lines of text."""
@@ -46,9 +50,15 @@ _CONTROL: Final = lazy_compile(r"[\x00-\x09\x0b-\x1f\x7f-\x9f]")
 """A pattern for control characters. Object names and messages may contain them."""
 _CONTROL_IN_COLOUR: Final = lazy_compile(rf"\x1b(?!\[[0-9;]*m)|(?!\x1b){_CONTROL.pattern}")
 """Control characters, except for the escape sequences that set colours."""
-_NAME: Final = lazy_compile(r'"[^"]*"|kubectl .*|kschedx .*|(?<![^\s(])[a-z0-9][a-z0-9.-]*[a-z0-9]')
-"""Matches a quotation or a command, which stays as it is, or a word that may be a node's name."""
-_ASCII: Final = str.maketrans({"·": "|", "…": "~", "→": ">", "█": "#", "░": "."})
+_NODE_NAME_CANDIDATE: Final = lazy_compile(
+    r'"[^"]*"|kubectl .*|kschedx .*|(?<![^\s(])[a-z0-9][a-z0-9.-]*[a-z0-9]'
+)
+"""Matches a word that may be a node's name, for `Page.short`.
+
+It also matches a whole quotation or command, so that the names in those are not shortened.
+"""
+_ASCII_REPLACEMENTS: Final = str.maketrans({"·": "|", "…": "~", "→": ">", "█": "#", "░": "."})
+"""The replacements for the symbols that an output limited to ASCII cannot show."""
 
 
 class Style(Record):
@@ -58,14 +68,15 @@ class Style(Record):
     colour: bool = False
     ascii_only: bool = False
     details: bool = False
+    """Whether the user gave --details."""
     arguments: tuple[str, ...] = ()
     """The arguments of this run, for suggested commands; empty if it cannot be repeated."""
     target: str = ""
-    """The one of `arguments` that names the object of the question; empty if none does."""
+    """The argument that names the object asked about, such as "deploy/web"; empty if none does."""
     source: str = ""
     """What was read, such as "context prod" or "cluster.json"."""
     short_names: Mapping[str, str] = field(default_factory=dict)
-    """The names of nodes without their DNS suffix, which sentences and tables leave out."""
+    """Maps the full names of nodes to those without a DNS suffix, for sentences and tables."""
 
 
 class Page:
@@ -100,6 +111,7 @@ class Page:
         return self.width < NARROW
 
     def fits(self, rows: Table, *, indent: int) -> bool:
+        """Return whether the table fits the page without wrapping any line."""
         return self._measure(rows).maximum + indent <= self.width
 
     def fits_words(self, rows: Table, *, indent: int) -> bool:
@@ -107,14 +119,16 @@ class Page:
         return self._measure(rows).minimum + indent <= self.width
 
     def _measure(self, rows: Table) -> Measurement:
+        """Return the table's minimum and maximum width. This shortens its node names in place."""
         self._shorten_cells(rows)
         options = self._console.options.update(max_width=_UNLIMITED_WIDTH)
         return rows.__rich_measure__(self._console, options)
 
     def _size_columns(self, rows: Table, *, indent: int) -> bool:
-        """Set the widths of a table's columns, so that each holds its longest word.
+        """Narrow the columns until the table fits the page, and return whether that is possible.
 
-        Return whether that is possible. Left alone, rich shrinks columns regardless of their words.
+        No column gets narrower than its longest word. By itself, rich would shrink columns
+        regardless of their words, and so break names.
         """
         excess = self._measure(rows).maximum + indent - self.width
         if excess <= 0:
@@ -122,10 +136,11 @@ class Page:
         sizes = [self._measure_column(column) for column in rows.columns]
         widths = [size.maximum for size in sizes]
         for _ in range(excess):
-            wrappable = [n for n, size in enumerate(sizes) if widths[n] > size.minimum]
-            if not wrappable:
+            shrinkable = [index for index, size in enumerate(sizes) if widths[index] > size.minimum]
+            if not shrinkable:
                 return False
-            widths[max(wrappable, key=widths.__getitem__)] -= 1
+            widest = max(shrinkable, key=widths.__getitem__)
+            widths[widest] -= 1
         for column, width in zip(rows.columns, widths, strict=True):
             column.max_width = width
         return True
@@ -138,12 +153,15 @@ class Page:
         return size.with_minimum(size.maximum) if column.no_wrap else size
 
     def _write_stacked(self, rows: Table, *, indent: int) -> None:
-        """Write each cell of a table on lines of its own, after the header of its column."""
+        """Write a table that is too wide as lines of the form "header: cell"."""
         for cells in zip(*(column.cells for column in rows.columns), strict=True):
-            for number, (column, cell) in enumerate(zip(rows.columns, cells, strict=True)):
+            for index, (column, cell) in enumerate(zip(rows.columns, cells, strict=True)):
+                if not str(cell):
+                    continue
                 header = f"{column.header}: " if column.header else ""
-                for line in f"{header}{cell}".splitlines() if str(cell) else ():
-                    self.prose(line, indent=indent + (2 if number else 0))
+                cell_indent = indent if index == 0 else indent + 2
+                for line in f"{header}{cell}".splitlines():
+                    self.prose(line, indent=cell_indent)
 
     def write(self, content: RenderableType, *, indent: int = 0) -> None:
         """Write text or a table. A table wraps only at spaces, so that no name is broken."""
@@ -156,6 +174,7 @@ class Page:
         self._console.print(Padding(content, (0, 0, 0, indent)) if indent else content)
 
     def _shorten_cells(self, rows: Table) -> None:
+        """Remove the DNS suffix from the node names in the table's cells, in place."""
         from rich.text import Text
 
         for cells in (column._cells for column in rows.columns):  # rich has no public setter
@@ -193,15 +212,22 @@ class Page:
         lines = wrap(
             self.short(text), min(self.width, PIPE_WIDTH) - indent, prefix, " " * len(prefix)
         )
-        for line in lines or filter(None, [prefix]):
+        if not lines and prefix:
+            lines = [prefix]
+        for line in lines:
             self.write_unwrapped(line, style=style, indent=indent)
 
     def short(self, text: str) -> str:
-        """Return prose without the DNS suffix of its nodes. Quotations and labels keep theirs."""
+        """Return the text with short node names. Quotations, commands and labels stay unchanged."""
         names = self.style.short_names
-        return _NAME.sub(lambda word: names.get(word[0], word[0]), text) if names else text
+        return (
+            _NODE_NAME_CANDIDATE.sub(lambda word: names.get(word[0], word[0]), text)
+            if names
+            else text
+        )
 
     def gap(self) -> None:
+        """Write an empty line."""
         self._file.write("\n")
 
     def heading(self, text: str) -> None:
@@ -210,6 +236,10 @@ class Page:
         self.prose(text, style="heading")
 
     def head(self, report: Report, *, style: str) -> None:
+        """Write the opening lines of a report: its verdict in `style`, and the scheduler's name.
+
+        If the report treats an already scheduled pod as a new one, a note on that comes first.
+        """
         styled = self._console.render_str
         if isinstance(report, PodReport) and report.premise:
             self.write(styled(report.premise, style="headline"))
@@ -217,19 +247,23 @@ class Page:
         self.write(styled(report.scheduler_name, style="quiet"))
 
     def paragraphs(self, items: Iterable[Paragraph]) -> None:
+        """Write (heading, text) pairs in two columns. A repeated heading is shown only once."""
         from rich.text import Text
 
         grid = _grid()
         grid.add_column(no_wrap=True)
         grid.add_column(overflow="fold")
-        last = ""
+        previous_heading = ""
         for heading, body in items:
-            grid.add_row(Text("" if heading == last else heading, style="heading"), Text(body))
-            last = heading
+            grid.add_row(
+                Text("" if heading == previous_heading else heading, style="heading"), Text(body)
+            )
+            previous_heading = heading
         if grid.rows:
             self.write(grid)
 
     def block(self, items: Iterable[Paragraph]) -> None:
+        """Write (heading, text) pairs after an empty line. Write nothing if there are none."""
         paragraphs = list(items)
         if paragraphs:
             self.gap()
@@ -246,13 +280,13 @@ class Page:
         grid.add_column(justify="right", style="quiet", no_wrap=True)
         grid.add_column(overflow="fold")
         grid.add_column(overflow="fold", style="quiet")
-        left_out = max(0, len(events) - max_events)
-        half = max_events // 2 if left_out else len(events)
-        for when, message, detail in events[:half]:
+        omitted_count = max(0, len(events) - max_events)
+        leading_count = max_events // 2 if omitted_count else len(events)
+        for when, message, detail in events[:leading_count]:
             grid.add_row(f"t+{when}", message, detail)
-        if left_out:
-            grid.add_row("", f"... {left_out} more events, all in -o json", "")
-        for when, message, detail in events[half + left_out :]:
+        if omitted_count:
+            grid.add_row("", f"... {omitted_count} more events, all in -o json", "")
+        for when, message, detail in events[leading_count + omitted_count :]:
             grid.add_row(f"t+{when}", message, detail)
         self.write(grid, indent=2)
 
@@ -261,10 +295,11 @@ class Page:
         lines = (line.rstrip() for line in self._file.getvalue().split("\n"))
         control = _CONTROL_IN_COLOUR if self.style.colour else _CONTROL
         text = control.sub("?", "\n".join(lines))
-        return text.translate(_ASCII) if self.style.ascii_only else text
+        return text.translate(_ASCII_REPLACEMENTS) if self.style.ascii_only else text
 
 
 def _grid() -> Table:
+    """Create a table without headers or borders, which only aligns its columns."""
     from rich.table import Table
 
     return Table.grid(padding=(0, 2, 0, 0))
@@ -289,8 +324,9 @@ def wrap(text: str, width: int, first: str = "", later: str = "") -> list[str]:
     return wrapper.wrap(text)
 
 
-_MAX_UNSTACKED: Final = 2
-_MIN_LAST_WIDTH: Final = 36
+_MAX_COLUMNS_WITHOUT_STACKING: Final = 2
+"""A table with at most this many columns never moves its last column below the row."""
+_MIN_LAST_COLUMN_WIDTH: Final = 36
 """Minimum width of a table's last column. With less room, its text moves below the row."""
 
 
@@ -300,7 +336,8 @@ def write_remainder(page: Page, count: int, noun: str) -> None:
         page.prose(f"and {format_count(count, f'more {noun}')}", style="quiet", indent=2)
 
 
-def _width(text: str) -> int:
+def _display_width(text: str) -> int:
+    """Return the width of the text on a terminal, without loading rich for plain ASCII."""
     if text.isascii() and text.isprintable():
         return len(text)
     from rich.cells import cell_len
@@ -313,33 +350,40 @@ def write_rows(
 ) -> None:
     """Write aligned rows. The last cell wraps, or moves below the others if they are too wide.
 
-    A newline in the last cell begins a new line. `right` has the numbers of the right-aligned
-    columns. With `header`, the first row is dim.
+    A newline in the last cell begins a new line. `right` has the indexes of the right-aligned
+    columns. With `header`, the first row is dim. It is left out if the last cells move below.
     """
     rows = [[*map(page.short, row)] for row in rows]
-    columns = ("\n".join(column).split("\n") for column in zip(*rows, strict=True))
-    widths = [max(map(_width, column)) for column in columns]
-    left_over = min(page.width, PIPE_WIDTH) - sum(widths[:-1]) - 2 * len(widths)
-    longest_word = max((_width(word) for row in rows for word in row[-1].split()), default=0)
-    needed = max(longest_word, min(widths[-1], _MIN_LAST_WIDTH))
-    stacked = len(widths) > _MAX_UNSTACKED and left_over < needed
-    for number, row in enumerate(rows):
-        style = "quiet" if header and not number else ""
+    lines_by_column = ("\n".join(column).split("\n") for column in zip(*rows, strict=True))
+    widths = [max(map(_display_width, lines)) for lines in lines_by_column]
+    # Two spaces come before each column.
+    room_for_last = min(page.width, PIPE_WIDTH) - sum(widths[:-1]) - 2 * len(widths)
+    longest_word = max(
+        (_display_width(word) for row in rows for word in row[-1].split()), default=0
+    )
+    needed_for_last = max(longest_word, min(widths[-1], _MIN_LAST_COLUMN_WIDTH))
+    is_last_below = len(widths) > _MAX_COLUMNS_WITHOUT_STACKING and room_for_last < needed_for_last
+    body_rows = rows[1:] if header else rows
+    for index, row in enumerate(rows):
+        is_header = header and index == 0
         cells = [
             cell.rjust(width) if column in right else cell.ljust(width)
             for column, (cell, width) in enumerate(zip(row, widths, strict=True))
         ]
-        first, *more = row[-1].split("\n")
-        if not stacked:
+        last_cell_lines = row[-1].split("\n")
+        if not is_last_below:
             prefix = "  ".join([*cells[:-1], ""])
-            page.prose(first, indent=2, prefix=prefix, style=style)
-            indent = 2 + _width(prefix)
-        elif style:
+            style = "quiet" if is_header else ""
+            page.prose(last_cell_lines[0], indent=2, prefix=prefix, style=style)
+            indent = 2 + _display_width(prefix)
+            lines_below = last_cell_lines[1:]
+        elif is_header:
             continue
         else:
-            prefix = f"{cells[0].strip():>{max(_width(r[0].strip()) for r in rows[header:])}}  "
+            first_width = max(_display_width(body_row[0].strip()) for body_row in body_rows)
+            prefix = f"{cells[0].strip():>{first_width}}  "
             page.prose("  ".join(filter(None, row[1:-1])), indent=2, prefix=prefix)
-            indent = 4 + _width(prefix)
-            more = [first, *more]
-        for line in more:
+            indent = 4 + _display_width(prefix)
+            lines_below = last_cell_lines
+        for line in lines_below:
             page.prose(line, indent=indent)

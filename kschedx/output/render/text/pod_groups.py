@@ -1,4 +1,8 @@
-"""Renders a PodGroupReport or a QueueReport as text."""
+"""Renders the answer of `kschedx why` about a PodGroup or a Volcano queue for the terminal.
+
+The short answer is the "card": the verdict, the facts that decide it, and the fixes. --details adds
+the queue's resources and, for a PodGroup, why each of its pods waits.
+"""
 
 from typing import Final
 
@@ -30,7 +34,7 @@ def render_group(report: PodGroupReport, style: Style) -> str:
 
 
 def render_queue(report: QueueReport, style: Style) -> str:
-    """Render the report as text, wrapped to the style's width."""
+    """Render the report on one queue as text, wrapped to the style's width."""
 
     def write_details(page: Page) -> None:
         _write_queue(page, report.queue)
@@ -41,28 +45,32 @@ def render_queue(report: QueueReport, style: Style) -> str:
 
 
 def _write_queue(page: Page, queue: QueueRow) -> None:
+    """Write a line on the queue and its PodGroups, and the table of its resources."""
     page.gap()
-    jobs = f"{queue.running} running, {queue.waiting} waiting, {queue.pending} pending"
+    group_counts = f"{queue.running} running, {queue.waiting} waiting, {queue.pending} pending"
     line = Text(f"Queue {queue.name}", style="heading")
-    line.append(f"  weight {queue.weight}; PodGroups: {jobs}", style="quiet")
+    line.append(f"  weight {queue.weight}; PodGroups: {group_counts}", style="quiet")
     page.write(line)
     if queue.resources:
         write_queue(page, queue, indent=2)
 
 
 def _write_members(page: Page, group: GroupExplanation) -> None:
+    """Write how many pods of the PodGroup have a place, and the results for its pending pods."""
     members = list(group.members())
     if not members:
         return
     page.gap()
     line = Text("Members", style="heading")
+    placed_pods = f"{group.placed_count} of {format_count(group.pod_count, 'pod')}"
     verb = inflect(group.placed_count, "has", "have")
-    least = f", {group.min_member} must start together" if group.min_member > 1 else ""
-    count = f"{group.placed_count} of {format_count(group.pod_count, 'pod')}"
-    page.write(line.append(f"  {count} {verb} a place{least}", "quiet"))
-    rows = table(["pod", "why"])
-    rows.show_header = False
-    for names, message in members[:_MAX_ROWS]:
-        rows.add_row(names, message)
-    page.write(rows, indent=2)
+    summary = f"  {placed_pods} {verb} a place"
+    if group.min_member > 1:
+        summary += f", {group.min_member} must start together"
+    page.write(line.append(summary, "quiet"))
+    causes = table(["pod", "why"])
+    causes.show_header = False
+    for pod_names, message in members[:_MAX_ROWS]:
+        causes.add_row(pod_names, message)
+    page.write(causes, indent=2)
     write_remainder(page, len(members) - _MAX_ROWS, "cause")

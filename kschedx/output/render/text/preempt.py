@@ -1,4 +1,9 @@
-"""Renders a PreemptReport as text: its card, and on request the scheduler's steps."""
+"""Renders the report of `kschedx preempt` for the terminal.
+
+The short answer is the "card": whether evictions help, the facts, and the fixes. --details adds the
+scheduler's steps: the nodes that it tried, the "candidates" on which evictions would make room, and
+how it compares them.
+"""
 
 from typing import Final
 
@@ -21,6 +26,7 @@ def render_preempt(report: PreemptReport, style: Style) -> str:
 
 
 def _write_details(page: Page, report: PreemptReport) -> None:
+    """Write what --details adds: Kueue's evictions, the scheduler's dry run and its effects."""
     if rows := report.evicted_workloads:
         page.gap()
         write_rows(page, [("priority", "evicted", "ClusterQueue"), *rows], right=[0], header=True)
@@ -33,13 +39,14 @@ def _write_details(page: Page, report: PreemptReport) -> None:
 
 
 def _write_candidates(page: Page, report: PreemptReport) -> None:
+    """Write the table of the candidate nodes, the best first, with the pods evicted on each."""
     page.gap()
     candidates = table(["", "node", "evicts", "PDB violations", "spared"], right=["PDB violations"])
-    for place, candidate in enumerate(report.candidates[:_MAX_CANDIDATES], start=1):
+    for rank, candidate in enumerate(report.candidates[:_MAX_CANDIDATES], start=1):
         candidates.add_row(
-            str(place),
+            str(rank),
             candidate.node,
-            _victims(candidate.victims),
+            _format_victims(candidate.victims),
             str(candidate.violations) if report.budgets_read else "not known",
             join_names([pod.key for pod in candidate.spared]),
         )
@@ -47,15 +54,18 @@ def _write_candidates(page: Page, report: PreemptReport) -> None:
     write_remainder(page, len(report.candidates) - _MAX_CANDIDATES, "candidate")
 
 
-def _victims(victims: tuple[Victim, ...]) -> str:
+def _format_victims(victims: tuple[Victim, ...]) -> str:
+    """Return the text of a table cell, with one line for each of the first victims."""
     lines = [victim.text for victim in victims[:_MAX_VICTIMS]]
-    left = len(victims) - len(lines)
-    return "\n".join([*lines, f"and {format_count(left, 'more pod')}"] if left else lines)
+    if omitted_count := len(victims) - len(lines):
+        lines.append(f"and {format_count(omitted_count, 'more pod')}")
+    return "\n".join(lines)
 
 
 def _write_comparison(page: Page, report: PreemptReport) -> None:
+    """Write each candidate's values for the criteria by which the scheduler picks a node."""
     page.heading(COMPARISON)
-    figures = table(["node", *CRITERIA], right=CRITERIA)
+    comparison = table(["node", *CRITERIA], right=CRITERIA)
     for candidate in report.candidates[:_MAX_CANDIDATES]:
-        figures.add_row(candidate.node, *report.figures(candidate))
-    page.write(figures, indent=2)
+        comparison.add_row(candidate.node, *report.figures(candidate))
+    page.write(comparison, indent=2)

@@ -1,4 +1,9 @@
-"""Renders a QueuesReport as text, with one row for each queue."""
+"""Renders the report of `kschedx queues` for the terminal.
+
+Volcano's queues share one table, unless it is too wide for the page. Each ClusterQueue of Kueue
+gets a heading and a table of its quotas. The tables stand between the verdict and the notes, which
+both come from the "card", the common form of all answers.
+"""
 
 from collections.abc import Sequence
 
@@ -11,9 +16,9 @@ from kschedx.output.render.text.page import Page, Style, table
 from kschedx.output.reports.cards.queues import queues_card
 from kschedx.output.reports.queues import ClusterQueueRow, FlavorQuota, QueueRow, QueuesReport
 
-_AMOUNTS = ("deserved", "allocated", "requested", "at most")
-_QUOTAS = ("flavor", "resource", "quota", "used", "borrowed", "free", "at most")
-_JOBS = ("running", "waiting", "pending")
+_AMOUNT_COLUMNS = ("deserved", "allocated", "requested", "at most")
+_QUOTA_COLUMNS = ("flavor", "resource", "quota", "used", "borrowed", "free", "at most")
+_POD_GROUP_COLUMNS = ("running", "waiting", "pending")
 
 
 def render_queues(report: QueuesReport, style: Style) -> str:
@@ -27,45 +32,60 @@ def render_queues(report: QueuesReport, style: Style) -> str:
             write_card_rows(page, card.rows, indent=2)
 
     style = replace(style, details=True)  # the command has no --details, so it leaves nothing out
+    # The card's rows are the notes. They are taken out so that they can follow the tables.
     return render_card(replace(card, rows=()), style, write_tables_and_rows)
 
 
 def _write_tables(page: Page, report: QueuesReport) -> None:
+    """Write the queues of Volcano, and then the ClusterQueues of Kueue."""
     if report.queues:
-        rows = table(
-            ["queue", "weight", "resource", *_AMOUNTS, *_JOBS],
-            right=["weight", *_AMOUNTS, *_JOBS],
+        queue_table = table(
+            ["queue", "weight", "resource", *_AMOUNT_COLUMNS, *_POD_GROUP_COLUMNS],
+            right=["weight", *_AMOUNT_COLUMNS, *_POD_GROUP_COLUMNS],
         )
         for queue in report.queues:
-            jobs = (str(count) for count in (queue.running, queue.waiting, queue.pending))
-            rows.add_row(_name(queue), str(queue.weight), *_amounts(queue), *jobs)
+            group_counts = (str(count) for count in (queue.running, queue.waiting, queue.pending))
+            queue_table.add_row(
+                _name_with_state(queue), str(queue.weight), *_resource_cells(queue), *group_counts
+            )
         page.gap()
-        if page.fits(rows, indent=2):
-            page.write(rows, indent=2)
+        if page.fits(queue_table, indent=2):
+            page.write(queue_table, indent=2)
         else:
-            _write_blocks(page, report)
+            _write_queues_separately(page, report)
     if report.cluster_queues:
         _write_cluster_queues(page, report.cluster_queues)
 
 
 def _write_cluster_queues(page: Page, queues: Sequence[ClusterQueueRow]) -> None:
     """Write each ClusterQueue as a line, with one row for each quota below it."""
-    tables = [[_quota_row(quota) for quota in queue.quotas] for queue in queues]
-    cells = (_QUOTAS, *(row for rows in tables for row in rows))
-    widths = [max(map(len, column)) for column in zip(*cells, strict=True)]
-    for queue, rows in zip(queues, tables, strict=True):
+    rows_by_queue = [[_quota_row(quota) for quota in queue.quotas] for queue in queues]
+    # All tables get the same column widths, so that they line up.
+    all_rows = (_QUOTA_COLUMNS, *(row for rows in rows_by_queue for row in rows))
+    widths = [max(map(len, column)) for column in zip(*all_rows, strict=True)]
+    for queue, rows in zip(queues, rows_by_queue, strict=True):
         page.gap()
         facts = [f"cohort {queue.cohort}"] if queue.cohort else []
-        facts += [] if queue.weighted_share is None else [f"share {queue.weighted_share}"]
-        line = Text(f"ClusterQueue {queue.name}", style="heading")
+        if queue.weighted_share is not None:
+            facts.append(f"share {queue.weighted_share}")
         facts += [f"{queue.admitted} with quota", f"{queue.waiting} waiting"]
+        line = Text(f"ClusterQueue {queue.name}", style="heading")
         page.write(line.append(f"  {', '.join(facts)}", style="quiet"), indent=2)
         for reason in queue.inactive:
             page.prose(f"It {reason}, so it admits nothing.", indent=4)
-        for row in (_QUOTAS, *rows) if rows else ():
-            aligned = (f"{cell:{'<>'[n > 1]}{widths[n]}}" for n, cell in enumerate(row))
-            style = "quiet" if row is _QUOTAS else ""
-            page.write_unwrapped("  ".join(aligned), style=style, indent=4)
+        if rows:
+            page.write_unwrapped(_align_quota_row(_QUOTA_COLUMNS, widths), style="quiet", indent=4)
+        for row in rows:
+            page.write_unwrapped(_align_quota_row(row, widths), indent=4)
+
+
+def _align_quota_row(row: Sequence[str], widths: Sequence[int]) -> str:
+    """Join the cells, with the flavor and the resource aligned left and the amounts right."""
+    cells = [
+        cell.rjust(widths[index]) if index > 1 else cell.ljust(widths[index])
+        for index, cell in enumerate(row)
+    ]
+    return "  ".join(cells)
 
 
 def _quota_row(quota: FlavorQuota) -> tuple[str, ...]:
@@ -74,31 +94,36 @@ def _quota_row(quota: FlavorQuota) -> tuple[str, ...]:
 
 
 def write_queue(page: Page, queue: QueueRow, *, indent: int) -> None:
-    """Write the table of one queue's resources."""
-    rows = table(["resource", *_AMOUNTS], right=_AMOUNTS)
-    rows.add_row(*_amounts(queue))
+    """Write the table of one Volcano queue's resources."""
+    rows = table(["resource", *_AMOUNT_COLUMNS], right=_AMOUNT_COLUMNS)
+    rows.add_row(*_resource_cells(queue))
     page.write(rows, indent=indent)
 
 
-def _write_blocks(page: Page, report: QueuesReport) -> None:
-    """Write each queue as a line with its resources below it, for narrow terminals."""
-    for number, queue in enumerate(report.queues):
-        if number:
+def _write_queues_separately(page: Page, report: QueuesReport) -> None:
+    """Write each Volcano queue as a line with its resources below it, for narrow terminals."""
+    for index, queue in enumerate(report.queues):
+        if index > 0:
             page.gap()
-        line = Text(_name(queue), style="heading")
-        jobs = f"{queue.running} running, {queue.waiting} waiting, {queue.pending} pending"
-        line.append(f"  weight {queue.weight}, {jobs}", style="quiet")
+        line = Text(_name_with_state(queue), style="heading")
+        group_counts = f"{queue.running} running, {queue.waiting} waiting, {queue.pending} pending"
+        line.append(f"  weight {queue.weight}, {group_counts}", style="quiet")
         page.write(line, indent=2)
         if queue.resources:
             write_queue(page, queue, indent=4)
 
 
-def _name(queue: QueueRow) -> str:
+def _name_with_state(queue: QueueRow) -> str:
     return queue.name if queue.state == "Open" else f"{queue.name} ({queue.state or 'not open'})"
 
 
-def _amounts(queue: QueueRow) -> tuple[str, ...]:
-    """Return the table cells for a queue's resources. Each cell has one line per resource."""
+def _resource_cells(queue: QueueRow) -> tuple[str, ...]:
+    """Return the table cells for a queue's resources. Each cell has one line per resource.
+
+    The first cell has the names of the resources, and the others are those of `_AMOUNT_COLUMNS`.
+    """
     lines = [(name, *resource.cells(name)) for name, resource in queue.resources.items()]
-    columns = zip(*lines, strict=True) if lines else [("-",), *[("",)] * len(_AMOUNTS)]
-    return tuple("\n".join(column) for column in columns)
+    if not lines:
+        empty_cells = ("",) * len(_AMOUNT_COLUMNS)
+        return "-", *empty_cells
+    return tuple("\n".join(column) for column in zip(*lines, strict=True))

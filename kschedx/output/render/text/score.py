@@ -1,4 +1,8 @@
-"""Renders a ScoreReport as text, with the winner and each node's score by plugin."""
+"""Renders the report of `kschedx score` for the terminal.
+
+It shows which node the scheduler would choose for a pod, and a table of the best nodes with the
+points that each scoring plugin gives them.
+"""
 
 from collections.abc import Iterable
 
@@ -24,20 +28,23 @@ def render_score(report: ScoreReport, style: Style) -> str:
 
 
 def _write_nodes(page: Page, report: ScoreReport) -> None:
-    differing = [plugin for plugin in report.weights if plugin not in report.same]
+    """Write the table of scores. It omits the plugins that give every node the same score."""
+    differing_plugins = [plugin for plugin in report.weights if plugin not in report.same]
     nodes = table(["node", "total", "made of"], right=["total"])
     for score in report.nodes:
-        parts = _parts(score, differing, report) or "the same scores on every node"
-        nodes.add_row(score.node, str(score.total), parts)
-    page.write(nodes, indent=2)
-    left = len(report.feasible) - len(report.nodes)
-    if left > 0:
-        page.write(
-            Text(f"and {format_count(left, 'more node')}, see --top", style="quiet"), indent=2
+        breakdown = (
+            _format_plugin_scores(score, differing_plugins, report)
+            or "the same scores on every node"
         )
+        nodes.add_row(score.node, str(score.total), breakdown)
+    page.write(nodes, indent=2)
+    omitted_count = len(report.feasible) - len(report.nodes)
+    if omitted_count > 0:
+        note = f"and {format_count(omitted_count, 'more node')}, see --top"
+        page.write(Text(note, style="quiet"), indent=2)
 
 
-def _parts(score: NodeScore, plugins: Iterable[str], report: ScoreReport) -> str:
+def _format_plugin_scores(score: NodeScore, plugins: Iterable[str], report: ScoreReport) -> str:
     """Format a node's weighted score from each plugin, such as "NodeAffinity 200 (raw 5)".
 
     The raw score is shown only if normalization changed it.

@@ -1,4 +1,7 @@
-"""Renders a SnapshotReport as text."""
+"""Renders the report of `kschedx snapshot` for the terminal.
+
+That command saves a cluster's objects to a file. The report names the file and says what it holds.
+"""
 
 from rich.text import Text
 

@@ -1,4 +1,9 @@
-"""Renders a RolloutReport or a RolloutList as text."""
+"""Renders the reports of `kschedx simulate-upgrade` on rollouts for the terminal.
+
+A report is about the rollout of one workload, or lists several. The short answer is the "card": the
+verdict, the facts that decide it, and the fixes. This module lays out what --details adds, such as
+the full timeline and the changes that were tried and do not help.
+"""
 
 from collections.abc import Sequence
 from functools import partial
@@ -23,12 +28,12 @@ def render_upgrade(report: RolloutReport | RolloutList, style: Style) -> str:
     """Render a report on rollouts as text. Only commands and long names exceed the width."""
     if isinstance(report, RolloutList):
         card = rollout_list_card(report, details=style.details)
-        more = partial(_write_list_details, report=report)
+        write_more = partial(_write_list_details, report=report)
     else:
         card = rollout_card(report)
-        more = partial(write_details, report=report)
-    if style.details:  # the whole timeline follows
-        return render_card(replace(card, timeline=()), style, more)
+        write_more = partial(write_details, report=report)
+    if style.details:  # the details have the whole timeline, so the card's short one is dropped
+        return render_card(replace(card, timeline=()), style, write_more)
     return render_card(card, style)
 
 
@@ -39,10 +44,10 @@ def write_details(page: Page, report: RolloutReport) -> None:
         _write_policies(page, report.policies)
     if report.failed_edits:
         page.heading("What would not help (each simulated)")
-    for failed in report.failed_edits:
-        page.prose(f"{failed.message}: {failed.reason}", indent=2, prefix="- ")
-    assumed = [("Assumed", text) for text in report.assumptions]
-    page.block([*assumed, ("Simulated", report.search_summary)])
+    for failed_edit in report.failed_edits:
+        page.prose(f"{failed_edit.message}: {failed_edit.reason}", indent=2, prefix="- ")
+    assumptions = [("Assumed", text) for text in report.assumptions]
+    page.block([*assumptions, ("Simulated", report.search_summary)])
 
 
 def _write_events(page: Page, report: RolloutReport) -> None:
@@ -67,29 +72,34 @@ def _write_timeline(page: Page, events: Sequence[TimelineEntry]) -> None:
 
 
 def _write_policies(page: Page, policies: Sequence[PolicyOutcome]) -> None:
+    """Write how the rollout ends with the real scheduler and with proposed variants of it.
+
+    The first of `policies` is the real scheduler.
+    """
     page.gap()
     page.write(Text("Today's scheduler, and two proposals that no release has", style="heading"))
-    compared = table(["", *(each.policy for each in policies)])
-    compared.add_row("outcome", *(_outcome(each) for each in policies))
-    page.write(compared, indent=2)
-    today, *others = policies
-    by_reason: dict[str, list[str]] = {}
-    for each in others:
-        if each.reason not in ("", today.reason):  # that one is in the verdict
-            by_reason.setdefault(each.reason, []).append(each.policy)
-    for reason, names in by_reason.items():
+    comparison = table(["", *(result.policy for result in policies)])
+    comparison.add_row("outcome", *(_outcome_cell(result) for result in policies))
+    page.write(comparison, indent=2)
+    today, *proposals = policies
+    names_by_reason: dict[str, list[str]] = {}
+    for proposal in proposals:
+        if proposal.reason not in ("", today.reason):  # the verdict has today's reason already
+            names_by_reason.setdefault(proposal.reason, []).append(proposal.policy)
+    for reason, names in names_by_reason.items():
         page.write(Text(f"{', '.join(names)}: {reason}", style="quiet"), indent=4)
 
 
-def _outcome(policy: PolicyOutcome) -> Text:
+def _outcome_cell(policy: PolicyOutcome) -> Text:
     if policy.outcome is None:
         return Text("does not apply", style="quiet")
     return Text(policy.outcome.value, style=tones.ROLLOUTS[policy.outcome])
 
 
 def _write_list_details(page: Page, report: RolloutList) -> None:
+    """Write what --details adds to a list of rollouts: which added node helps, and assumptions."""
     if report.room:
         page.heading("Rollouts that complete with one more node")
-    for node, count in report.room.items():
-        page.prose(f"{node}: {format_count(count, 'rollout') if count else 'none'}", indent=2)
+    for added_node, count in report.room.items():
+        page.prose(f"{added_node}: {format_count(count, 'rollout') if count else 'none'}", indent=2)
     page.block(("Assumed", text) for text in report.assumptions)

@@ -1,4 +1,9 @@
-"""Renders a VerifyReport as text: messages that differ, and pods that no longer fit their node."""
+"""Renders the report of `kschedx verify` for the terminal.
+
+That command compares kschedx's model of the scheduler with the real one. The first table lists the
+Pending pods for which their messages differ. The second lists "drift": the scheduled pods that
+would no longer fit the node that they are on.
+"""
 
 from collections.abc import Sequence
 from typing import Final
@@ -16,12 +21,12 @@ def render_verify(report: VerifyReport, style: Style) -> str:
     """Render the report as text, wrapped to the style's width."""
     page = Page(style)
     page.head(report, style="wrong" if report.finding else "right")
-    differences = [(one.pod.key, one.difference) for one in report.disagreements]
+    differences = [(entry.pod.key, entry.difference) for entry in report.disagreements]
     _write_table(page, ("pod", "first difference"), differences)
     page.block(report.skipped_pending())
     page.gap()
     page.write(Text(report.drift_message, style="waits" if report.drifted else "right"))
-    drifted = [(one.pod.key, one.node, one.causes[0].message) for one in report.drifted]
+    drifted = [(drift.pod.key, drift.node, drift.causes[0].message) for drift in report.drifted]
     _write_table(page, ("pod", "node", "why it no longer fits"), drifted)
     page.block(report.skipped_placed())
     write_source(page)
@@ -29,15 +34,19 @@ def render_verify(report: VerifyReport, style: Style) -> str:
 
 
 def _write_table(page: Page, columns: Sequence[str], rows: Sequence[Sequence[str]]) -> None:
+    """Write the first rows as a table. The last column has a message, and the others have names."""
     if not rows:
         return
     page.gap()
-    shown = table(columns)
-    names = [max(map(len, cells)) for cells in zip(*rows[:_MAX_ROWS], strict=True)][:-1]
-    for column in shown.columns[:-1]:  # names stay whole, to be copied, if they leave enough room
-        column.no_wrap = sum(names) * 3 <= page.style.width * 2
-    for row in rows[:_MAX_ROWS]:
-        shown.add_row(*(Text(cell) for cell in row))
-    page.write(shown, indent=2)
+    pod_table = table(columns)
+    shown_rows = rows[:_MAX_ROWS]
+    widths = [max(map(len, cells)) for cells in zip(*shown_rows, strict=True)]
+    # Names stay whole, so that they can be copied, if they take at most two thirds of the width.
+    names_fit = sum(widths[:-1]) * 3 <= page.style.width * 2
+    for column in pod_table.columns[:-1]:
+        column.no_wrap = names_fit
+    for row in shown_rows:
+        pod_table.add_row(*(Text(cell) for cell in row))
+    page.write(pod_table, indent=2)
     if len(rows) > _MAX_ROWS:
         page.write(Text(f"and {len(rows) - _MAX_ROWS:,} more; -o json lists all"), indent=2)

@@ -1,4 +1,9 @@
-"""Renders the reports of `try`, `simulate-failure`, `--each` and `max` as text."""
+"""Renders the answers to "what if" questions for the terminal.
+
+They come from `kschedx try` (a kubectl command or a script), `simulate-failure`, `max`, and the
+option `--each` (every node in turn). The short answer is the "card": the verdict, the facts that
+decide it, and the fixes. --details adds the outcome of each command, and the assumptions.
+"""
 
 from functools import partial
 
@@ -15,6 +20,7 @@ def render_what_if(report: WhatIfReport, style: Style) -> str:
     card = what_if_card(report, details=style.details)
     if not style.details:
         return render_card(card, style)
+    # The details have the whole timeline, so the card's short one is dropped.
     return render_card(replace(card, timeline=()), style, partial(_write_details, report=report))
 
 

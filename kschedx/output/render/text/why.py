@@ -1,4 +1,12 @@
-"""Renders a WhyReport as text: the short answer, and on request its details."""
+"""Renders the report of `kschedx why` for the terminal.
+
+The short answer is the "card": the verdict, the facts that decide it, and the fixes. This module
+adds what --details, --node and --nodes ask for. That includes the "funnel", a table that counts
+each rejected node once under its main reason, such as "3  are cordoned".
+
+`why_details` has the long tables. It is imported late, because it loads the library rich, which a
+short answer does not need.
+"""
 
 from __future__ import annotations
 
@@ -26,8 +34,9 @@ from kschedx.output.reports.explanation import ExplainedWorkload, Explanation
 from kschedx.output.reports.why import WhyReport, workload_details
 
 _MAX_FUNNEL_ROWS: Final = 5
-_FIRST_NAMES: Final = 3
-_BAR_WIDTH: Final = 40
+_MAX_NAMES_IN_ROW: Final = 3
+"""The number of nodes of a funnel row whose names may be shown, and so need shortening."""
+_MAX_BAR_WIDTH: Final = 40
 _MIN_BAR_WIDTH: Final = 10
 
 
@@ -39,10 +48,15 @@ def render_why(report: WhyReport, style: Style) -> str:
 
 
 def _write_asked_nodes(page: Page, report: WhyReport) -> None:
-    """Write what --node or --nodes asks for."""
+    """Write the results on one node for --node, or on every node for --nodes, if asked for."""
     featured = report.featured_explanation
-    later = featured.also_blocked if featured else None
-    if featured is None or not (report.node or featured.nodes or (later and later.nodes)):
+    if featured is None:
+        return
+    # A pod can be rejected before any node is checked, such as for an unbound claim. The results on
+    # the nodes are then those that are expected once that cause is gone.
+    after_fix = featured.also_blocked
+    has_node_results = report.node or featured.nodes or (after_fix and after_fix.nodes)
+    if not has_node_results:
         return
     from kschedx.output.render.text.why_details import write_node, write_nodes
 
@@ -52,115 +66,145 @@ def _write_asked_nodes(page: Page, report: WhyReport) -> None:
     elif featured.nodes:
         page.gap()
         write_nodes(page, featured)
-    elif later is not None:
-        page.heading(f"Node by node, {later.condition}:")
-        write_nodes(page, later)
+    elif after_fix is not None:
+        page.heading(f"Node by node, {after_fix.condition}:")
+        write_nodes(page, after_fix)
 
 
 def _write_details(page: Page, report: WhyReport) -> None:
+    """Write what --details adds: the details of the main cause, and a card for each other cause."""
     if report.node is not None:
         _write_asked_nodes(page, report)
         return
     if to_do := workload_fixes(report):
         write_what_to_do(page, to_do)
-    also = report.also_reported
-    if rest := (*also.items[MAX_REPORTS:], *also.earlier):
+    # The card has shown the first MAX_REPORTS statements of nearby objects.
+    also_reported = report.also_reported
+    other_statements = (*also_reported.items[MAX_REPORTS:], *also_reported.earlier)
+    if other_statements:
         page.heading("Other reports")
-    for statement in rest:
+    for statement in other_statements:
         page.prose(statement.text, indent=2, prefix="- ")
-    main: list[Explained | None] = [
+    main_explanations: list[Explained | None] = [
         report.admission,
         report.featured_explanation,
         report.shown_workload,
     ]
-    for about in (each for each in main if each is not None):
-        _write_details_of(page, about)
-    for card, about in other_cards(report):
+    for explanation in main_explanations:
+        if explanation is not None:
+            _write_details_of(page, explanation)
+    for card, other_explanation in other_cards(report):
         page.gap()
         write_card(page, card)
-        _write_details_of(page, about)
+        _write_details_of(page, other_explanation)
 
 
-def _write_details_of(page: Page, about: Explained) -> None:
+def _write_details_of(page: Page, explanation: Explained) -> None:
+    """Write the details of one explanation, which is about Kueue, a workload, or a pod."""
     from kschedx.output.render.text.why_details import write_details
 
-    if isinstance(about, AdmissionExplanation):
-        page.block(about.details)
-    elif isinstance(about, ExplainedWorkload):
-        page.block(workload_details(about))
+    if isinstance(explanation, AdmissionExplanation):
+        page.block(explanation.details)
+    elif isinstance(explanation, ExplainedWorkload):
+        page.block(workload_details(explanation))
     else:
-        if _hides_nodes(about):
-            _write_funnel(page, about)
-        if about.closest is not None:
-            _write_closest(page, about.closest)
-        write_details(page, about)
+        if _funnel_adds_names(explanation):
+            _write_funnel(page, explanation)
+        if explanation.closest is not None:
+            _write_closest_node(page, explanation.closest)
+        write_details(page, explanation)
 
 
-def _hides_nodes(explanation: Explanation) -> bool:
-    """Return whether the table of causes omits node names that the table of rejected nodes has.
+def _funnel_adds_names(explanation: Explanation) -> bool:
+    """Return whether the funnel would show node names that the table of causes omits.
 
-    This happens when one row sums up several nodes, and names only the one that comes closest to
-    fitting the pod.
+    This happens when a row of that table sums up several nodes, and names only the node that comes
+    closest to fitting the pod.
     """
-    summed = any(not blocker.details and len(blocker.nodes) > 1 for blocker in explanation.blockers)
-    return summed and not explanation.winners and bool(explanation.funnel)
+    has_summary_row = any(
+        not blocker.details and len(blocker.nodes) > 1 for blocker in explanation.blockers
+    )
+    return has_summary_row and not explanation.winners and bool(explanation.funnel)
 
 
 def _write_funnel(page: Page, explanation: Explanation) -> None:
+    """Write the number of nodes, and below it how many and which are rejected for each reason."""
     page.gap()
     page.prose(format_count(explanation.node_count, "node"), indent=2)
-    digits = len(str(explanation.node_count))
+    count_width = len(str(explanation.node_count))
     rows = _merge_rare_rows(explanation.funnel)
-    counts = [f"{len(row.nodes):>{digits}}" for row in rows]
-    room = PIPE_WIDTH - digits - max(len(row.message) for row in rows) - 6
+    counts = [f"{len(row.nodes):>{count_width}}" for row in rows]
+    messages = [row.message for row in rows]
+    # Two spaces come before each of the three columns.
+    names_width = PIPE_WIDTH - count_width - max(map(len, messages)) - 6
     if any(row.where for row in rows):
-        places = (_place_within(row, page, room) for row in rows)
-        write_rows(page, list(zip(counts, places, (row.message for row in rows), strict=True)))
+        # In a large cluster, a row says where its nodes are, such as "pool general".
+        locations = [_describe_location(row, page, names_width) for row in rows]
+        write_rows(page, list(zip(counts, locations, messages, strict=True)))
         return
-    names = [
-        _names_within([*map(page.short, row.nodes[:_FIRST_NAMES]), *row.nodes[_FIRST_NAMES:]], room)
-        for row in rows
-    ]
-    write_rows(page, list(zip(counts, (row.message for row in rows), names, strict=True)))
+    names = []
+    for row in rows:
+        nodes = [*map(page.short, row.nodes[:_MAX_NAMES_IN_ROW]), *row.nodes[_MAX_NAMES_IN_ROW:]]
+        names.append(_join_names_that_fit(nodes, names_width))
+    write_rows(page, list(zip(counts, messages, names, strict=True)))
 
 
 def _merge_rare_rows(rows: Sequence[FunnelRow]) -> Sequence[FunnelRow]:
-    """Return at most _MAX_FUNNEL_ROWS rows. The smallest of the permanent ones are summed up."""
-    excess = len(rows) - _MAX_FUNNEL_ROWS + 1
-    if excess <= 1:
+    """Return at most _MAX_FUNNEL_ROWS rows, by merging some that have few nodes into one.
+
+    The funnel begins with the permanent reasons, such as taints. The rows to merge are chosen among
+    those. If there are too few of them, the next rows are merged too.
+    """
+    if len(rows) <= _MAX_FUNNEL_ROWS:
         return rows
-    early = max(excess, sum(row.permanent and not row.is_foreign for row in rows[:-1]))
-    smallest = sorted(range(early), key=lambda number: len(rows[number].nodes))[:excess]
-    nodes = tuple(node for number in sorted(smallest) for node in rows[number].nodes)
-    where = "other nodes" if rows[0].where else ""
-    merged = FunnelRow("", f"are ruled out for {excess} other reasons", True, nodes, where=where)  # noqa: FBT003
-    return [*(rows[n] for n in range(early) if n not in smallest), merged, *rows[early:]]
+    merge_count = len(rows) - _MAX_FUNNEL_ROWS + 1  # the merged row needs a line too
+    permanent_count = sum(row.permanent and not row.is_foreign for row in rows[:-1])
+    mergeable_count = max(merge_count, permanent_count)
+    smallest_first = sorted(range(mergeable_count), key=lambda index: len(rows[index].nodes))
+    merged_indexes = sorted(smallest_first[:merge_count])
+    merged_row = FunnelRow(
+        code="",
+        message=f"are ruled out for {merge_count} other reasons",
+        permanent=True,
+        nodes=tuple(node for index in merged_indexes for node in rows[index].nodes),
+        where="other nodes" if rows[0].where else "",
+    )
+    kept_rows = [rows[index] for index in range(mergeable_count) if index not in merged_indexes]
+    return [*kept_rows, merged_row, *rows[mergeable_count:]]
 
 
-def _place_within(row: FunnelRow, page: Page, width: int) -> str:
-    """Return where a row's nodes are. Their pool stands in for names that are too long."""
+def _describe_location(row: FunnelRow, page: Page, width: int) -> str:
+    """Return where a row's nodes are. If that text exceeds `width`, name only their node pools."""
     if len(page.short(row.where)) <= width or row.is_foreign or not row.pools:
         return row.where
-    return f"in {format_count(len(row.pools), 'pool')}" if row.pools[1:] else f"pool {row.pools[0]}"
+    if len(row.pools) > 1:
+        return f"in {format_count(len(row.pools), 'pool')}"
+    return f"pool {row.pools[0]}"
 
 
-def _names_within(nodes: Sequence[str], width: int) -> str:
-    """Return as many names of the nodes as fit the width; possibly none."""
-    choices = join_few_names(nodes), f"{nodes[0]} and {len(nodes) - 1} more"
-    return next((text for text in choices[: len(nodes)] if len(text) <= width), "")
+def _join_names_that_fit(nodes: Sequence[str], width: int) -> str:
+    """Return as many names of the nodes as fit the width; empty if not even the first does."""
+    choices = [join_few_names(nodes)]
+    if len(nodes) > 1:
+        choices.append(f"{nodes[0]} and {len(nodes) - 1} more")
+    return next((text for text in choices if len(text) <= width), "")
 
 
-def _write_closest(page: Page, closest: ClosestNode) -> None:
+def _write_closest_node(page: Page, closest: ClosestNode) -> None:
+    """Write a usage bar for the node that is closest to fitting, and who uses its resource."""
     unit = closest.unit
-    name = f"Closest: {page.short(closest.node)}  "
-    free = f"  {unit.number(closest.free)} of {unit.amount(closest.allocatable)} free"
+    title = f"Closest: {page.short(closest.node)}  "
+    free_text = f"  {unit.number(closest.free)} of {unit.amount(closest.allocatable)} free"
     page.gap()
-    if page.width - 2 - len(name) - len(free) < _MIN_BAR_WIDTH:
-        page.prose(name, indent=2)
-        name = ""
-    width = max(_MIN_BAR_WIDTH, min(_BAR_WIDTH, page.width - 2 - len(name) - len(free)))
-    empty = width * closest.free // max(1, closest.allocatable)
-    page.write_unwrapped(f"{name}{'█' * (width - empty)}{'░' * empty}{free}", indent=2)
+    room = page.width - 2 - len(free_text)  # for the title and the bar, after the indentation
+    if room - len(title) < _MIN_BAR_WIDTH:
+        page.prose(title, indent=2)
+        title = ""
+    bar_width = max(_MIN_BAR_WIDTH, min(_MAX_BAR_WIDTH, room - len(title)))
+    free_width = bar_width * closest.free // max(1, closest.allocatable)
+    bar = "█" * (bar_width - free_width) + "░" * free_width
+    page.write_unwrapped(f"{title}{bar}{free_text}", indent=2)
     amounts = [unit.amount(holder.amount) for holder in closest.holders]
+    amount_width = max(map(len, amounts), default=0)
     for amount, holder in zip(amounts, closest.holders, strict=True):
-        page.prose(holder.name, indent=4, prefix=f"{amount:>{max(map(len, amounts))}}  ")
+        page.prose(holder.name, indent=4, prefix=f"{amount:>{amount_width}}  ")

@@ -1,4 +1,9 @@
-"""The parts of `why` that --details, --nodes and --node add: all causes on all nodes."""
+"""Renders the long tables of `kschedx why`, which --details, --nodes and --node add.
+
+The short answer names one main reason why a pod is Pending. These tables show every cause on every
+node, what the cluster's own scheduler reported, and what the autoscaler would do. A "blocker" is
+one cause, such as a taint, together with all nodes that it rules out.
+"""
 
 from collections.abc import Iterator, Sequence
 from typing import Final
@@ -26,19 +31,20 @@ _MAX_SCALE_UP_LINES: Final = 12
 
 def write_details(page: Page, explanation: Explanation) -> None:
     """Write everything about a pod that the short answer leaves out, except for its fixes."""
-    page.block(_subject(explanation))
+    page.block(_opening_paragraphs(explanation))
     page.block(explanation.place())
     if explanation.recorded is not None:
         page.gap()
-        _write_recorded(page, explanation.recorded)
+        _write_recorded_message(page, explanation.recorded)
     _write_causes(page, explanation)
-    otherwise = explanation.otherwise
-    if otherwise is not None:
-        page.heading(f"If it were tried: {otherwise.diagnosis.reason}")
-        _write_causes(page, otherwise)
+    # For a pod that the scheduler skips, such as a gated one, show what a try would find.
+    if_tried = explanation.otherwise
+    if if_tried is not None:
+        page.heading(f"If it were tried: {if_tried.diagnosis.reason}")
+        _write_causes(page, if_tried)
 
 
-def _subject(explanation: Explanation) -> Iterator[Paragraph]:
+def _opening_paragraphs(explanation: Explanation) -> Iterator[Paragraph]:
     """Yield the labelled lines that begin the --details output of `kschedx why`."""
     if len(explanation.pods) > 1:
         yield "Pods", join_names([pod.key for pod in explanation.pods])
@@ -51,64 +57,69 @@ def _subject(explanation: Explanation) -> Iterator[Paragraph]:
 
 
 def _write_causes(page: Page, explanation: Explanation) -> None:
+    """Write why nodes reject the pod, the further details, and the autoscaler's reaction."""
     if explanation.nodes:
         page.gap()
         write_nodes(page, explanation)
     elif explanation.blockers:
         page.gap()
         if explanation.feasible:
-            others = explanation.node_count - len(explanation.feasible)
-            rest = inflect(others, "the other node", f"the {others} other nodes")
-            page.write(Text(f"It fits {join_names(explanation.feasible)}, but not {rest}:"))
+            other_count = explanation.node_count - len(explanation.feasible)
+            other_nodes = inflect(other_count, "the other node", f"the {other_count} other nodes")
+            page.write(Text(f"It fits {join_names(explanation.feasible)}, but not {other_nodes}:"))
         _write_blockers(page, explanation)
     page.block(explanation.details())
-    next_up = explanation.also_blocked
-    if next_up is not None and next_up.nodes:
+    # A pod can be rejected before any node is checked, such as for an unbound claim. This is the
+    # expected result on the nodes once that cause is gone.
+    after_fix = explanation.also_blocked
+    if after_fix is not None and after_fix.nodes:
         page.gap()
-        page.write(Text(f"Node by node, {next_up.condition}:", style="heading"))
-        write_nodes(page, next_up)
-    elif next_up is not None and next_up.blockers:
+        page.write(Text(f"Node by node, {after_fix.condition}:", style="heading"))
+        write_nodes(page, after_fix)
+    elif after_fix is not None and after_fix.blockers:
         page.gap()
-        page.write(Text(f"Other causes, {next_up.condition}:", style="heading"))
-        _write_blockers(page, next_up)
+        page.write(Text(f"Other causes, {after_fix.condition}:", style="heading"))
+        _write_blockers(page, after_fix)
     if explanation.scale_up is not None:
         _write_scale_up(page, explanation.scale_up)
 
 
 def _write_scale_up(page: Page, scale_up: ScaleUpReport) -> None:
-    """Write the section on the autoscaler, with as many node groups as its lines allow."""
-    count = min(len(scale_up.answers), _MAX_SCALE_UP_LINES)
-    while count > 1:
-        trial = Page(page.style)
-        _write_groups(trial, scale_up, count)
-        if trial.text().strip().count("\n") < _MAX_SCALE_UP_LINES:
+    """Write the section on the autoscaler, with as many node groups as fit its limit of lines."""
+    group_count = min(len(scale_up.answers), _MAX_SCALE_UP_LINES)
+    # Rows wrap, so the only way to learn the height is to write the section to a scratch page.
+    while group_count > 1:
+        scratch_page = Page(page.style)
+        _write_node_groups(scratch_page, scale_up, group_count)
+        if scratch_page.text().strip().count("\n") < _MAX_SCALE_UP_LINES:
             break
-        count -= 1
-    _write_groups(page, scale_up, count)
+        group_count -= 1
+    _write_node_groups(page, scale_up, group_count)
 
 
-def _write_groups(page: Page, scale_up: ScaleUpReport, count: int) -> None:
-    """Write whether the autoscaler adds a node, and why it cannot use `count` of its groups."""
+def _write_node_groups(page: Page, scale_up: ScaleUpReport, count: int) -> None:
+    """Write whether the autoscaler adds a node, and why it cannot use its first `count` groups."""
     page.block([("Autoscaler", scale_up.message)])
-    shown = scale_up.answers[:count]
-    if shown:
-        columns = [scale_up.groups, "why not"]
-        helps = any(answer.remedy for answer in shown)
-        wide = table([*columns, "what would help"] if helps else columns)
+    shown_groups = scale_up.answers[:count]
+    if shown_groups:
+        columns = [scale_up.groups, "why not"]  # the first header is "NodePool" or "node group"
+        has_remedies = any(group.remedy for group in shown_groups)
+        wide = table([*columns, "what would help"] if has_remedies else columns)
         narrow = table(columns)
-        for group in shown:
-            wide.add_row(group.name, group.reason, *([group.remedy] if helps else []))
-            remedy = f"would help: {group.remedy}" if group.remedy else ""
-            narrow.add_row(group.name, "\n".join(filter(None, (group.reason, remedy))))
+        for group in shown_groups:
+            remedy_cells = [group.remedy] if has_remedies else []
+            wide.add_row(group.name, group.reason, *remedy_cells)
+            remedy_line = f"would help: {group.remedy}" if group.remedy else ""
+            narrow.add_row(group.name, "\n".join(filter(None, (group.reason, remedy_line))))
         page.write(wide if page.fits(wide, indent=2) else narrow, indent=2)
-    more = len(scale_up.answers) - len(shown)
-    if more:
-        page.write(Text(f"and {more} more", style="quiet"), indent=2)
+    omitted_count = len(scale_up.answers) - len(shown_groups)
+    if omitted_count:
+        page.write(Text(f"and {omitted_count} more", style="quiet"), indent=2)
     for note in scale_up.notes:
         page.write(Text(note, style="quiet"), indent=2)
 
 
-def _write_recorded(page: Page, recorded: RecordedMessage) -> None:
+def _write_recorded_message(page: Page, recorded: RecordedMessage) -> None:
     """Write the message of the cluster's own scheduler, with one row for each reason."""
     page.write(Text(recorded.title, style="heading"))
     wide = table(["nodes", "reason", "look at"], right=["nodes"])
@@ -126,63 +137,83 @@ def _write_recorded(page: Page, recorded: RecordedMessage) -> None:
 
 
 def _write_blockers(page: Page, result: Explanation | AlsoBlocked) -> None:
-    """Write the table of causes, and then which nodes have more than one."""
-    several = bool(result.combinations)
+    """Write the table of causes, and then which nodes have more than one cause.
+
+    Of three layouts, the widest that fits the page is used.
+    """
+    # If some node has several causes, a second column counts the nodes that have only this cause.
+    causes_overlap = bool(result.combinations)
     blockers = result.blockers[:_MAX_CAUSES]
-    numbers = ["nodes", "only this"] if several else ["nodes"]
-    wide = table([*numbers, "blocked by", "detail"], right=numbers)
+    count_columns = ["nodes", "only this"] if causes_overlap else ["nodes"]
+    wide = table([*count_columns, "blocked by", "detail"], right=count_columns)
     for blocker in blockers:
-        counts = _counts(blocker, several=several)
+        counts = _count_cells(blocker, causes_overlap=causes_overlap)
         wide.add_row(*counts, blocker.subject, "\n".join(blocker.lines()))
-    medium = _details_below(blockers, numbers, several=several)
+    medium = _table_with_details_below(blockers, count_columns, causes_overlap=causes_overlap)
     if page.fits(wide, indent=2):
         page.write(wide, indent=2)
     elif not page.narrow and page.fits_words(medium, indent=2):
         page.write(medium, indent=2)
     else:
         for blocker in blockers:
-            _write_narrow(page, blocker, several=several)
+            _write_blocker_as_lines(page, blocker, causes_overlap=causes_overlap)
     write_remainder(page, len(result.blockers) - len(blockers), "cause")
-    if several:
+    if causes_overlap:
         _write_combinations(page, result.combinations)
 
 
-def _counts(blocker: Blocker, *, several: bool) -> list[str]:
-    return [str(len(nodes)) for nodes in (blocker.nodes, blocker.alone)[: 1 + several]]
+def _count_cells(blocker: Blocker, *, causes_overlap: bool) -> list[str]:
+    """Return a blocker's cell for the column "nodes" and, if causes overlap, for "only this"."""
+    counts = [str(len(blocker.nodes))]
+    if causes_overlap:
+        counts.append(str(len(blocker.alone)))
+    return counts
 
 
-def _details_below(blockers: Sequence[Blocker], numbers: Sequence[str], *, several: bool) -> Table:
+def _table_with_details_below(
+    blockers: Sequence[Blocker], count_columns: Sequence[str], *, causes_overlap: bool
+) -> Table:
     """Return a table of causes with the details below each cause instead of beside it."""
-    causes = table([*numbers, "blocked by"], right=numbers)
+    causes = table([*count_columns, "blocked by"], right=count_columns)
     for blocker in blockers:
-        cause = Text("\n").join(
-            [Text(blocker.subject, style="heading"), *map(Text, blocker.lines())]
+        lines = [Text(blocker.subject, style="heading"), *map(Text, blocker.lines())]
+        causes.add_row(
+            *_count_cells(blocker, causes_overlap=causes_overlap), Text("\n").join(lines)
         )
-        causes.add_row(*_counts(blocker, several=several), cause)
-    for name, column in zip(numbers, causes.columns, strict=False):
-        column.min_width = len(name)
+    # Keep the header "only this" on one line.
+    for header, column in zip(count_columns, causes.columns, strict=False):
+        column.min_width = len(header)
     return causes
 
 
-def _write_narrow(page: Page, blocker: Blocker, *, several: bool) -> None:
-    alone = f", {len(blocker.alone) or 'none'} by this alone" if several else ""
-    nodes = format_count(len(blocker.nodes), "node")
-    page.write(Text(f"{blocker.subject} ({nodes}{alone})", style="heading"), indent=2)
+def _write_blocker_as_lines(page: Page, blocker: Blocker, *, causes_overlap: bool) -> None:
+    """Write one cause as a heading with lines below it, for a page too narrow for a table."""
+    counts = format_count(len(blocker.nodes), "node")
+    if causes_overlap:
+        counts += f", {len(blocker.alone) or 'none'} by this alone"
+    page.write(Text(f"{blocker.subject} ({counts})", style="heading"), indent=2)
     for line in blocker.lines():
         page.write(Text(line), indent=4)
 
 
 def _write_combinations(page: Page, combinations: Sequence[Combination]) -> None:
+    """Write the table of the nodes that several causes block at once."""
     page.gap()
-    shown = table(["nodes", "blocked by several causes at once", "which"], right=["nodes"])
-    for item in combinations[:_MAX_COMBINATIONS]:
-        shown.add_row(str(len(item.nodes)), " + ".join(item.subjects), join_names(item.nodes))
-    page.write(shown, indent=2)
-    more = combinations[_MAX_COMBINATIONS:]
-    if more:
-        nodes = format_count(sum(len(item.nodes) for item in more), "node")
-        rest = f"and {format_count(len(more), 'other combination')} on {nodes}"
-        page.write(Text(rest, style="quiet"), indent=2)
+    combination_table = table(
+        ["nodes", "blocked by several causes at once", "which"], right=["nodes"]
+    )
+    for combination in combinations[:_MAX_COMBINATIONS]:
+        combination_table.add_row(
+            str(len(combination.nodes)),
+            " + ".join(combination.subjects),
+            join_names(combination.nodes),
+        )
+    page.write(combination_table, indent=2)
+    omitted = combinations[_MAX_COMBINATIONS:]
+    if omitted:
+        nodes = format_count(sum(len(combination.nodes) for combination in omitted), "node")
+        note = f"and {format_count(len(omitted), 'other combination')} on {nodes}"
+        page.write(Text(note, style="quiet"), indent=2)
 
 
 # Single nodes
@@ -190,32 +221,39 @@ def _write_combinations(page: Page, combinations: Sequence[Combination]) -> None
 
 def write_nodes(page: Page, result: Explanation | AlsoBlocked) -> None:
     """Write a table with the result for each node."""
-    scored = any(node.score is not None for node in result.nodes)
-    rows = table(["node", "score", "result"] if scored else ["node", "result"], right=["score"])
+    has_scores = any(node.score is not None for node in result.nodes)
+    rows = table(["node", "score", "result"] if has_scores else ["node", "result"], right=["score"])
     rows.columns[0].no_wrap = not page.narrow
     for node in result.nodes:
-        score = ["-" if node.score is None else str(node.score)] if scored else []
+        cells = [node.node]
+        if has_scores:
+            cells.append("-" if node.score is None else str(node.score))
         verdict = Text("\n".join(cause.message for cause in node.causes))
         if node.fits:
-            chosen = isinstance(result, Explanation) and node.node in result.winners
-            verdict = Text("fits, would be chosen" if chosen else "fits", style="right")
-        rows.add_row(node.node, *score, verdict)
+            is_chosen = isinstance(result, Explanation) and node.node in result.winners
+            verdict = Text("fits, would be chosen" if is_chosen else "fits", style="right")
+        rows.add_row(*cells, verdict)
     page.write(rows, indent=2)
 
 
 def write_node(page: Page, node: PodOnNode) -> None:
     """Write the pod's requests, the node's free resources, and the result of each plugin."""
     page.gap()
-    style = "waits" if node.error else "right" if node.fits else "wrong"
+    if node.error:
+        style = "waits"
+    elif node.fits:
+        style = "right"
+    else:
+        style = "wrong"
     page.write(Text(node.message, style=style))
     page.gap()
-    amounts = ["needs", "free", "of", "short by"]
-    room = table(["resource", *amounts], right=amounts)
-    for each in node.room:
-        name = each.resource
-        cells = [show(name, amount) for amount in (each.need, each.free, each.allocatable)]
-        room.add_row(name, *cells, show(name, each.short_by) if each.short_by else "-")
-    page.write(room, indent=2)
+    amount_columns = ["needs", "free", "of", "short by"]
+    resources = table(["resource", *amount_columns], right=amount_columns)
+    for usage in node.room:
+        name = usage.resource
+        cells = [show(name, amount) for amount in (usage.need, usage.free, usage.allocatable)]
+        resources.add_row(name, *cells, show(name, usage.short_by) if usage.short_by else "-")
+    page.write(resources, indent=2)
     if node.rules:
         page.gap()
         rules = table(["rule", "result", "why"])

@@ -1,4 +1,9 @@
-"""The card: an answer as people read it, in any format. See docs/reference/answers.md."""
+"""Defines the "card": an answer as people read it, in any output format.
+
+A card opens with a verdict, such as "Deployment shop/web has 3 Pending pods: ...". Then come its
+"rows", which are labelled facts such as "Needs: 2 cpu", and numbered fixes under "What to do".
+Whatever is marked `is_detail` appears only with --details. docs/reference/answers.md has examples.
+"""
 
 import enum
 from collections.abc import Iterator, Sequence
@@ -11,7 +16,7 @@ from kschedx.diagnosis.rows.row import Row
 
 
 class Tone(enum.StrEnum):
-    """How good or bad a verdict is. That gives its colour."""
+    """How good or bad a verdict is. Each value names the style that colours the verdict."""
 
     WRONG = "wrong"
     WAITS = "waits"
@@ -23,12 +28,13 @@ class CardEntry(Record):
     """One item of a list of causes, workloads or queues."""
 
     key: str
-    """What the list is scanned by, such as "30 pods" or "deadlock"."""
+    """The short text in the list's first column, such as "30 pods" or "deadlock"."""
     title: str
     text: str = ""
+    """Further text below the title."""
     rows: tuple[Row, ...] = ()
     is_detail: bool = False
-    """Whether only --details shows the entry. `Card.more_entries` then stands for it."""
+    """Whether only --details shows the entry. `Card.more_entries` counts such entries instead."""
 
 
 class Moment(Record):
@@ -39,62 +45,74 @@ class Moment(Record):
 
 
 class NextQuestion(Record):
-    """The question that has the full answer about a part of this one."""
+    """A kschedx command that the card suggests, to get the full answer about one of its entries."""
 
     introduction: str
     """The words before the command, such as "More on the first"."""
     command: str
     """The subcommand, such as "why"."""
     target: str
+    """The object to ask about, such as "deployment/shop/web"."""
 
 
 class WhatToDo(Record):
-    """The fixes of a card."""
+    """The section of a card that lists the fixes."""
 
     fixes: Fixes
     heading: str = "What to do"
     numbers: tuple[int, ...] = ()
     """The number that --fix takes for each fix; empty if they count from 1."""
     is_needed: bool = True
-    """Whether the card says so if there is no fix. It does not if the problem ends by itself."""
+    """Whether to say so if there is no fix. False if the problem ends by itself, for example."""
     has_scripts: bool = True
-    """Whether the command has the option --fix."""
+    """Whether the command has the option --fix, which prints a fix as a shell script."""
     in_full: int = 0
-    """The number of fixes that have all their rows, if the card is too long for all to."""
+    """On a long card, the number of fixes that keep all their rows; 0 if no fix is shortened."""
     keeps_notes: bool = True
-    """Whether a shortened fix keeps a command that needs several notes."""
+    """Whether a shortened fix keeps its command even if that needs several rows of notes."""
 
     def left_out(self) -> Iterator[str]:
-        """Yield a sentence for each fix that is not on the card, with the rule that it breaks."""
-        from kschedx.advice.rules import REASONS  # an answer without fixes does not need them
+        """Yield a sentence for each fix that the short answer omits, with the rule behind that."""
+        # Imported late, because an answer without fixes does not need the rules.
+        from kschedx.advice.rules import REASONS
 
         for number, fix in self.shown(details=True):
             if fix.rule:
                 yield f"Fix {number}. {REASONS[fix.rule]} [{fix.rule}]"
-        for each in self.fixes.rejected:
-            yield f"{as_sentence(each.message)} {each.reason} [{each.rule}]"
+        for rejected in self.fixes.rejected:
+            yield f"{as_sentence(rejected.message)} {rejected.reason} [{rejected.rule}]"
 
     def shown(self, *, details: bool) -> Iterator[tuple[int, Fix]]:
-        """Return the fixes to show, each with its number."""
+        """Return the fixes to show, each with its number. `details` stands for --details."""
         items = self.fixes.items
-        numbered = zip(self.numbers or range(1, len(items) + 1), items, strict=True)
+        numbers = self.numbers or range(1, len(items) + 1)
+        numbered = zip(numbers, items, strict=True)
         if details or self.fixes.shows_all:
             return numbered
-        return _without_repetition([(n, fix) for n, fix in numbered if not fix.is_detail])
+        return _merge_shared_notes([(number, fix) for number, fix in numbered if not fix.is_detail])
 
 
-def _without_repetition(numbered: Sequence[tuple[int, Fix]]) -> Iterator[tuple[int, Fix]]:
-    """Leave a row that is said once to the first fix that has it, where it names the others."""
+def _merge_shared_notes(numbered: Sequence[tuple[int, Fix]]) -> Iterator[tuple[int, Fix]]:
+    """Yield the numbered fixes, so that a note that several of them share is shown only once.
+
+    This applies to the notes with `is_said_once`. The first fix keeps such a note, with an addition
+    such as "(also for fixes 2 and 3)". In the later fixes, it becomes a detail.
+    """
     for number, fix in numbered:
         notes = []
         for row in fix.notes:
-            sharing = [n for n, other in numbered if row.is_said_once and row in other.notes]
-            if len(sharing) <= 1:
+            sharing_numbers = [
+                other_number
+                for other_number, other_fix in numbered
+                if row.is_said_once and row in other_fix.notes
+            ]
+            if len(sharing_numbers) <= 1:
                 notes.append(row)
-            elif number == sharing[0]:
-                later = join_all([str(n) for n in sharing[1:]])
-                fixes = inflect(len(sharing) - 1, "fix", "fixes")
-                notes.append(replace(row, text=f"{row.text} (also for {fixes} {later})"))
+            elif number == sharing_numbers[0]:
+                later_numbers = list(map(str, sharing_numbers[1:]))
+                noun = inflect(len(later_numbers), "fix", "fixes")
+                text = f"{row.text} (also for {noun} {join_all(later_numbers)})"
+                notes.append(replace(row, text=text))
             else:
                 notes.append(row.as_detail())
         yield number, replace(fix, notes=tuple(notes))
@@ -108,6 +126,7 @@ class Card(Record, kw_only=True):
     tone: Tone = Tone.WRONG
     rows: tuple[Row, ...] = ()
     table: EffectTable = EffectTable()
+    """The table of what a change does to the Ready pods of each workload."""
     entries: tuple[CardEntry, ...] = ()
     more_entries: str = ""
     """Words such as "and 3 more reasons", if `entries` leaves some out."""
@@ -115,10 +134,10 @@ class Card(Record, kw_only=True):
     outlook: str = ""
     """What happens if nobody acts, as a sentence; empty if that is not known."""
     also_reported: tuple[str, ...] = ()
-    """What nearby objects report. The card does not claim that it is the cause."""
+    """Problems that nearby objects report. The card does not claim that they are the cause."""
     what_to_do: WhatToDo | None = None
     entries_heading: str = ""
-    """The heading of `entries` if they are a side matter, which follows the fixes."""
+    """A heading for `entries`. With one they follow the fixes, and without one they come before."""
     next_question: NextQuestion | None = None
     basis: tuple[str, ...] = ()
     """Sentences on versions and on the limits of the searches, for --details."""

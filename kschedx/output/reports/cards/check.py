@@ -1,4 +1,9 @@
-"""The card of one problem that `kschedx check` has found."""
+"""Builds the card of one problem that `kschedx check` has found.
+
+A "card" is an answer as people read it: a verdict, labelled facts, and fixes. A "problem" is one
+cause with all the objects that it affects. Its severity is error, warning or note. Many similar
+notes would bury the errors, so they are summed up in one line.
+"""
 
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
@@ -16,35 +21,45 @@ _TONES: Final = {
 }
 
 
-_MIN_ALIKE: Final = 3
+_MIN_NOTES_IN_SUMMARY: Final = 3
+"""The smallest number of similar notes that are summed up in one line."""
 
 
 def by_kind(problems: Iterable[Problem]) -> Iterator[Sequence[Problem]]:
-    """Yield each problem alone, but many notes with the same codes and the same reason together."""
-    kinds: dict[object, list[Problem]] = {}
-    for index, each in enumerate(problems):
-        found = each.assessment
-        codes = frozenset((*(r.code for r in found.risks), *(d.code for d in found.doubts)))
-        is_small = each.severity is Severity.NOTE and not each.objects[1:]
-        kinds.setdefault((each.rule, codes, each.label) if is_small else index, []).append(each)
-    for alike in kinds.values():
-        yield from [alike] if len(alike) >= _MIN_ALIKE else ([each] for each in alike)
+    """Yield the problems in groups: many similar notes together, and any other problem alone.
+
+    Notes are similar if each has one object, and they have the same rule, the same codes of risks
+    and doubts, and the same cause.
+    """
+    groups: dict[object, list[Problem]] = {}
+    for index, problem in enumerate(problems):
+        key: object = index  # a group of its own
+        if problem.severity is Severity.NOTE and len(problem.objects) <= 1:
+            risk_codes = (risk.code for risk in problem.assessment.risks)
+            doubt_codes = (doubt.code for doubt in problem.assessment.doubts)
+            key = problem.rule, frozenset((*risk_codes, *doubt_codes)), problem.label
+        groups.setdefault(key, []).append(problem)
+    for group in groups.values():
+        if len(group) >= _MIN_NOTES_IN_SUMMARY:
+            yield group
+        else:
+            yield from ([problem] for problem in group)
 
 
-def summary_of(alike: Sequence[Problem]) -> str:
-    """Return one line for several notes: the first, and the objects of the others."""
-    first, *others = alike
-    names = join_few_names(list(dict.fromkeys(each.named for each in others)))
+def summary_of(notes: Sequence[Problem]) -> str:
+    """Return one line for similar notes: the first one's message, and the others' objects."""
+    first, *others = notes
+    names = join_few_names(list(dict.fromkeys(note.named for note in others)))
     return f"{first.message}. {len(others)} more notes like it: {names}"
 
 
 def problem_card(problem: Problem) -> Card:
-    """Return the card of a problem. Each format adds the rule, the place and the excerpt."""
+    """Return the card of a problem. Each output format adds the rule and the manifest's line."""
     items = problem.fixes
-    if commands := [each.command for each in problem.objects if each.command]:
-        from kschedx.advice.problems.check_input import (
-            fixes_for_unrendered,  # slow, and rarely needed
-        )
+    # An object has a command if it is input that must be rendered first, such as a Helm chart.
+    if commands := [affected.command for affected in problem.objects if affected.command]:
+        # Imported late, because it is slow to load and rarely needed.
+        from kschedx.advice.problems.check_input import fixes_for_unrendered
 
         items = fixes_for_unrendered(commands, problem.fixes)
     fixes = Fixes(items, rejected=problem.rejected_fixes)

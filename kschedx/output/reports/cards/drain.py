@@ -1,4 +1,8 @@
-"""The card of `kschedx simulate-drain` and `kschedx simulate-upgrade --nodes`."""
+"""Builds the card of `kschedx simulate-drain` and `kschedx simulate-upgrade --nodes`.
+
+A "card" is an answer as people read it, in any output format. This one says whether the drain
+completes, what it does to each workload's Ready pods, and what to do about it.
+"""
 
 from kschedx.advice.fix import Fixes
 from kschedx.output.reports.cards.card import Card, WhatToDo
@@ -7,11 +11,12 @@ from kschedx.output.reports.drain import DrainReport
 
 
 def drain_card(report: DrainReport, *, details: bool = False) -> Card:
-    """Return the card of a drain or a node upgrade."""
+    """Return the card of a drain or a node upgrade. `details` stands for --details."""
+    # `searched` means that the drain gets stuck, and that kschedx has searched for fixes.
     fixes = Fixes(
-        report.fixes,
-        report.avoid if report.searched or details else (),
-        report.rejected_fixes,
+        items=report.fixes,
+        avoid=report.avoid if report.searched or details else (),
+        rejected=report.rejected_fixes,
         check=report.check,
     )
     heading = "What to do" if report.has_begun else f"What to do before the {report.noun}"

@@ -1,4 +1,10 @@
-"""The entries of an overview: one for each cause that keeps pods from running."""
+"""Builds the list of causes in an answer of `kschedx why` that is about many pods.
+
+Each `OverviewRow` of the report is one cause, and becomes one entry, such as "30 pods  shop/web,
+for 4h: pool spot is full". Below an entry stand its `Row`s, which are labelled facts such as a fix,
+or the recent change that is to blame. The list should fit one screen, so later entries are marked
+`is_detail`, and only --details shows them.
+"""
 
 from collections.abc import Iterator, Sequence
 from itertools import accumulate
@@ -16,74 +22,93 @@ from kschedx.output.reports.cards.card import CardEntry
 from kschedx.output.reports.overview import OverviewRow
 
 _MAX_HEIGHT: Final = 19
-"""The lines for all entries. An entry counts with its usual height, whatever its words."""
+"""The number of lines for all entries. Heights are estimates that ignore wrapped lines."""
 _MAX_HEIGHT_BELOW_FIXES: Final = 6
+"""The number of lines for the entries that follow the answer about a workload's main cause."""
 _MAX_NAMES_WIDTH: Final = 220
-"""The characters for the workloads of the first entry. The others name only a few."""
+"""The number of characters for the first entry's workload names. Other entries name only a few."""
 _COMPACT_HEIGHT: Final = 2
+"""The estimated number of lines of an entry that has only a title."""
 _MIN_SHOWN_WAIT_SECONDS: Final = 60
-"""A shorter wait is usual for any new pod."""
+"""The shortest wait that an entry mentions. A shorter wait is usual for any new pod."""
 _TALL_HEIGHT: Final = 3
-"""The lines of an entry above its rows, with the empty one."""
+"""The lines of an entry with a text, without its rows: the title, the text and an empty line."""
 
-_MAX_PER_ENTRY: Final = 2
+_MAX_CHANGES_PER_ENTRY: Final = 2
+"""The number of recent changes that one entry shows without --details."""
 
 
 def overview_entries(
     rows: Sequence[OverviewRow], *, by_pod: bool
 ) -> tuple[tuple[CardEntry, ...], str]:
-    """Return an entry for each row, and words on those that only --details shows.
+    """Return an entry for each row, and words such as "and 3 more reasons" for the hidden ones.
 
-    With `by_pod`, as for the causes of one workload, the entries name pods, and are fewer.
+    `by_pod` is for the causes of one workload. The entries then name pods instead of workloads, and
+    fewer of them are shown.
     """
-    # Missing pods and stuck workloads raise no alert for Pending pods, so one of each is kept.
-    first_of_state = {row.state: place for place, row in reversed(list(enumerate(rows)))}
-    kept = set(first_of_state.values())
-    height = _COMPACT_HEIGHT * len(kept)
-    limit = _MAX_HEIGHT_BELOW_FIXES if by_pod else _MAX_HEIGHT
-    entries = list[CardEntry]()
-    left_out = list[OverviewRow]()
-    changed = {} if by_pod else _changed_rows(rows)
-    for place, row in enumerate(rows):
-        entry = _entry(row, changed.get(place, ()), by_pod=by_pod, is_first=not place)
-        height += _height(entry) - (_COMPACT_HEIGHT if place in kept else 0)
-        if height > limit and place not in kept:
+    # The first row of each state, such as "not created" or "stuck", is always shown, because an
+    # alert for Pending pods does not reveal those problems. Their lines are reserved in advance.
+    first_index_by_state: dict[str, int] = {}
+    for index, row in enumerate(rows):
+        first_index_by_state.setdefault(row.state, index)
+    always_shown = set(first_index_by_state.values())
+    height = _COMPACT_HEIGHT * len(always_shown)
+    max_height = _MAX_HEIGHT_BELOW_FIXES if by_pod else _MAX_HEIGHT
+
+    entries: list[CardEntry] = []
+    hidden_rows: list[OverviewRow] = []
+    changes_by_index = {} if by_pod else _rows_on_changes(rows)
+    for index, row in enumerate(rows):
+        entry = _entry(row, changes_by_index.get(index, ()), by_pod=by_pod, is_first=index == 0)
+        height += _estimated_height(entry)
+        if index in always_shown:
+            height -= _COMPACT_HEIGHT  # these lines were reserved
+        elif height > max_height:
             entry = replace(entry, is_detail=True)
-            left_out.append(row)
+            hidden_rows.append(row)
         entries.append(entry)
-    return tuple(entries), _rest(left_out)
+    return tuple(entries), _describe_hidden_rows(hidden_rows)
 
 
-def _height(entry: CardEntry) -> int:
+def _estimated_height(entry: CardEntry) -> int:
     rows = [row for row in entry.rows if not row.is_detail]
     return _TALL_HEIGHT + len(rows) if entry.text else _COMPACT_HEIGHT
 
 
-def _rest(rows: Sequence[OverviewRow]) -> str:
+def _describe_hidden_rows(rows: Sequence[OverviewRow]) -> str:
+    """Return words such as "and 3 more reasons, for 7 pods"; empty if there are no rows."""
     if not rows:
         return ""
-    pods = sum(row.pod_count for row in rows)
-    share = f", for {format_count(pods, 'pod')}" if pods else ""
-    return f"and {format_count(len(rows), 'more reason')}{share}"
+    pod_count = sum(row.pod_count for row in rows)
+    for_pods = f", for {format_count(pod_count, 'pod')}" if pod_count else ""
+    return f"and {format_count(len(rows), 'more reason')}{for_pods}"
 
 
-def _entry(row: OverviewRow, changed: Sequence[Row], *, by_pod: bool, is_first: bool) -> CardEntry:
+def _entry(
+    row: OverviewRow, change_rows: Sequence[Row], *, by_pod: bool, is_first: bool
+) -> CardEntry:
+    """Return the entry for one cause. `change_rows` name the recent changes that are to blame."""
     key = format_count(row.pod_count, "pod") if row.pod_count else "stuck"
-    pods = [pod.name for each in row.explanations for pod in each.pods] if by_pod else []
-    owners = [owner.key for owner in row.owners]
-    title = _all_names(owners) if is_first and not by_pod else join_few_names(pods or owners)
+    workloads = [owner.key for owner in row.owners]
+    if by_pod:
+        pods = [pod.name for explanation in row.explanations for pod in explanation.pods]
+        title = join_few_names(pods or workloads)
+    elif is_first:
+        title = _join_many_names(workloads)
+    else:
+        title = join_few_names(workloads)
     if row.state and row.pod_count:
         title += f" {inflect(row.pod_count, 'is', 'are')} {row.state}"
-    title += _wait(row) + _outage(row)
+    title += _describe_wait(row) + _describe_outage(row)
     outlook = row.forecast.outlook if row.forecast else ()
-    rows = (*changed, *_advice_rows(row))
-    if not (outlook or rows):
+    rows_below = (*change_rows, *_advice_rows(row))
+    if not (outlook or rows_below):
         return CardEntry(key, f"{title}: {row.reason}")
-    return CardEntry(key, title, ". ".join((row.reason, *outlook)), rows)
+    return CardEntry(key, title, ". ".join((row.reason, *outlook)), rows_below)
 
 
-def _wait(row: OverviewRow) -> str:
-    """Return words such as ", for 4h", or ", for 46m to 4h" if the workloads differ much."""
+def _describe_wait(row: OverviewRow) -> str:
+    """Return words such as ", for 4h", or ", for 46m to 4h" if the workloads' waits differ much."""
     longest = row.waited_seconds
     shortest = row.shortest_wait
     if not longest or longest < _MIN_SHOWN_WAIT_SECONDS:
@@ -93,70 +118,87 @@ def _wait(row: OverviewRow) -> str:
     return f", for {format_roughly(longest)}"
 
 
-def _outage(row: OverviewRow) -> str:
+def _describe_outage(row: OverviewRow) -> str:
     """Return the words that say which of the workloads are down; empty if none is."""
     if not row.down:
         return ""
     if len(row.down) == len(row.owners):
         return " (no Ready pod)"
-    which = inflect(len(row.down), f"{row.down[0].key} has", f"{len(row.down)} of them have")
-    return f" ({which} no Ready pod)"
+    subject = inflect(len(row.down), f"{row.down[0].key} has", f"{len(row.down)} of them have")
+    return f" ({subject} no Ready pod)"
 
 
-def _all_names(names: Sequence[str]) -> str:
-    """Name as many workloads as a few lines hold."""
-    count = sum(width <= _MAX_NAMES_WIDTH for width in accumulate(len(n) + 2 for n in names))
-    shown = names[: count or 1]
-    rest = names[count or 1 :]
-    return join_all([*shown, f"{len(rest)} more"] if rest[1:] else names)
+def _join_many_names(names: Sequence[str]) -> str:
+    """Join as many names as fit _MAX_NAMES_WIDTH, and count the rest."""
+    running_widths = accumulate(len(name) + 2 for name in names)  # 2 for the ", "
+    shown_count = max(1, sum(width <= _MAX_NAMES_WIDTH for width in running_widths))
+    omitted_count = len(names) - shown_count
+    if omitted_count <= 1:  # a single name is better than "1 more"
+        return join_all(names)
+    return join_all([*names[:shown_count], f"{omitted_count} more"])
 
 
 def _advice_rows(row: OverviewRow) -> Iterator[Row]:
+    """Yield whom the pods would evict if nobody acts, and the fix for the cause."""
     fix = row.shown_fix
     if row.forecast is not None:
         yield from row.forecast.rows
+    # A forecast already says what waiting achieves.
     if fix is not None and not (row.forecast and fix.remedy_kind is RemedyKind.WAIT):
         yield from fix_rows(fix)
 
 
 def fix_rows(fix: Fix) -> Iterator[Row]:
-    """Yield a fix in short: its action and its harm, and its result unless that is as expected."""
+    """Yield a fix in short: its action, its harm, and why it may not last.
+
+    The result and the doubts are added if a simulation shows anything but a plain success.
+    """
     yield Row(Label.FIX, fix.action_as_clause)
-    is_plain = fix.complete and fix.outcome is not None and not fix.outcome.others_placed
-    labels = (
-        [Label.HARM] if is_plain or not fix.replayed else [Label.RESULT, Label.HARM, Label.UNSURE]
-    )
-    yield from (row for row in fix.rows if row.label in (*labels, Label.LASTS))
+    is_plain_success = fix.complete and fix.outcome is not None and not fix.outcome.others_placed
+    labels = [Label.HARM, Label.LASTS]
+    if fix.replayed and not is_plain_success:
+        labels += [Label.RESULT, Label.UNSURE]
+    yield from (row for row in fix.rows if row.label in labels)
 
 
-def _changed_rows(rows: Sequence[OverviewRow]) -> dict[int, list[Row]]:
-    """Return a row for each culprit, by the place of the first entry that it concerns."""
-    first: dict[object, tuple[int, RecentChange]] = {}
-    victims: dict[object, dict[ObjectName, None]] = {}
-    for place, row in enumerate(rows):
-        for change, owners in _culprits(row):
-            key = change.code, change.object, change.what
-            first.setdefault(key, (place, change))
-            victims.setdefault(key, {}).update(dict.fromkeys(owners))
-    by_place: dict[int, list[Row]] = {}
-    for culprit, (place, change) in first.items():
-        text = (
-            replace(change, who=str(change.object)) if change.object.namespace else change
-        ).clause
-        if victims[culprit].keys() != set(rows[place].owners):
-            text += f". That holds up {join_few_names([owner.key for owner in victims[culprit]])}"
-        own = by_place.setdefault(place, [])
-        own.append(Row(Label.CHANGED, text, is_detail=len(own) >= _MAX_PER_ENTRY))
-    return by_place
+def _rows_on_changes(rows: Sequence[OverviewRow]) -> dict[int, list[Row]]:
+    """Return the rows on the recent changes that are to blame, by the index of their entry.
+
+    One change can be behind several causes. It is then shown only in the first of their entries.
+    """
+    first_mentions: dict[object, tuple[int, RecentChange]] = {}
+    held_up: dict[object, dict[ObjectName, None]] = {}  # the inner dicts are ordered sets
+    for index, row in enumerate(rows):
+        for change, workloads in _blamed_changes(row):
+            change_key = change.code, change.object, change.what
+            first_mentions.setdefault(change_key, (index, change))
+            held_up.setdefault(change_key, {}).update(dict.fromkeys(workloads))
+
+    rows_by_index: dict[int, list[Row]] = {}
+    for key, (index, change) in first_mentions.items():
+        if change.object.namespace:
+            # An overview may span namespaces, so the changed object gets its full name.
+            text = replace(change, who=str(change.object)).clause
+        else:
+            text = change.clause
+        if held_up[key].keys() != set(rows[index].owners):  # other workloads than the title's
+            text += f". That holds up {join_few_names([owner.key for owner in held_up[key]])}"
+        entry_rows = rows_by_index.setdefault(index, [])
+        entry_rows.append(
+            Row(Label.CHANGED, text, is_detail=len(entry_rows) >= _MAX_CHANGES_PER_ENTRY)
+        )
+    return rows_by_index
 
 
-def _culprits(row: OverviewRow) -> Iterator[tuple[RecentChange, Sequence[ObjectName]]]:
-    """Yield each change that alone is to blame, with the workloads that it holds up."""
-    blamed = [(each.changes, each.owners) for each in row.explanations]
-    blamed += (
-        (each.changes, (ObjectName(each.kind, each.namespace, each.name),))
-        for each in row.all_faulty
-    )
+def _blamed_changes(row: OverviewRow) -> Iterator[tuple[RecentChange, Sequence[ObjectName]]]:
+    """Yield each recent change that is to blame for a row, with the workloads that it holds up.
+
+    Nothing is yielded for workloads whose problem is blamed on changes to several objects.
+    """
+    blamed = [(explanation.changes, explanation.owners) for explanation in row.explanations]
+    for workload in row.all_faulty:
+        name = ObjectName(workload.kind, workload.namespace, workload.name)
+        blamed.append((workload.changes, (name,)))
     for changes, owners in blamed:
         if len({change.object for change in changes}) == 1:
             yield changes[0], owners

@@ -1,4 +1,8 @@
-"""The cards of `kschedx why` for a PodGroup and for a queue of Volcano."""
+"""Builds the cards of `kschedx why` for a PodGroup and for a queue of Volcano.
+
+A "card" is an answer as people read it, in any output format: a verdict, labelled facts, and fixes.
+Its "tone" gives the verdict its colour.
+"""
 
 from typing import Final
 
@@ -17,7 +21,7 @@ _TONES: Final = {
 
 
 def group_card(report: PodGroupReport) -> Card:
-    """Return the card on one gang."""
+    """Return the card on one PodGroup."""
     return Card(
         verdict=report.message,
         tone=_TONES.get(report.group.state, Tone.WRONG),
@@ -29,23 +33,30 @@ def group_card(report: PodGroupReport) -> Card:
 
 
 def queue_card(report: QueueReport, *, details: bool = False) -> Card:
-    """Return the card on one queue, with an entry for each gang that the verdict does not name."""
+    """Return the card on one queue, with a list of the PodGroups that wait in it."""
     groups = report.groups
     listed = groups if details else groups[:_MAX_ENTRIES]
-    is_explained = report.reason or report.queue.state != "Open"
+    # The entries do not repeat a reason that all PodGroups share, such as a closed queue.
+    verdict_has_reason = report.reason or report.queue.state != "Open"
     entries = tuple(
-        CardEntry(f"priority {each.priority}", each.name, "" if is_explained else each.reason)
-        for each in listed
+        CardEntry(
+            f"priority {group.priority}", group.name, "" if verdict_has_reason else group.reason
+        )
+        for group in listed
     )
-    left_out = len(groups) - len(listed)
-    more = "More on the first" if groups[1:] else "More, with fixes"
+    verdict_names_only_group = report.reason and len(groups) == 1
+    omitted_count = len(groups) - len(listed)
+    next_question = None
+    if groups:
+        introduction = "More on the first" if len(groups) > 1 else "More, with fixes"
+        next_question = NextQuestion(introduction, "why", f"pg/{groups[0].name}")
     return Card(
         verdict=report.message,
         tone=Tone.WRONG if report.finding else Tone.NEUTRAL,
         rows=report.rows,
-        entries=() if report.reason and len(groups) == 1 else entries,
-        more_entries=f"and {format_count(left_out, 'more PodGroup')}" if left_out else "",
+        entries=() if verdict_names_only_group else entries,
+        more_entries=f"and {format_count(omitted_count, 'more PodGroup')}" if omitted_count else "",
         outlook=" ".join(report.outlook),
-        next_question=NextQuestion(more, "why", f"pg/{groups[0].name}") if groups else None,
+        next_question=next_question,
         basis=report.basis,
     )

@@ -1,4 +1,9 @@
-"""The card of `kschedx preempt`."""
+"""Builds the card of `kschedx preempt`, which says whether evictions would let a pod run.
+
+A "card" is an answer as people read it, in any output format: a verdict, "rows" of labelled facts,
+and fixes. A row that is a "detail" appears only with --details. To "replay" the scheduler or Kueue
+is to compute what the real one would decide.
+"""
 
 from collections.abc import Iterator
 
@@ -13,19 +18,20 @@ def preempt_card(report: PreemptReport) -> Card:
     """Return the card on whether preemption helps, and whom it evicts."""
     to_do = WhatToDo(report.fixes, is_needed=not report.solved) if report.fixes else None
     priority_rows = report.priority_rows
-    if to_do and _shows_priority(to_do):  # its Harm rows say the same
+    if to_do and _offers_higher_priority(to_do):
+        # The fix that raises the priority names the same victims in its own rows.
         priority_rows = tuple(row.as_detail() for row in priority_rows)
     return Card(
         verdict=report.message,
         tone=_tone(report),
-        rows=in_label_order((*priority_rows, *report.rows, *_kueue_victims(report))),
+        rows=in_label_order((*priority_rows, *report.rows, *_kueue_victim_rows(report))),
         outlook=" ".join(report.outlook),
         what_to_do=to_do,
-        basis=(_replayed_with(report), *report.limits),
+        basis=(_describe_replay(report), *report.limits),
     )
 
 
-def _shows_priority(to_do: WhatToDo) -> bool:
+def _offers_higher_priority(to_do: WhatToDo) -> bool:
     """Return whether the short answer has a fix that raises the priority, with its outcome."""
     return any(
         fix.outcome is not None and isinstance(fix.edits[0], RaisePriority)
@@ -33,28 +39,30 @@ def _shows_priority(to_do: WhatToDo) -> bool:
     )
 
 
-def _kueue_victims(report: PreemptReport) -> Iterator[Row]:
-    """Yield all workloads that Kueue evicts, if the verdict cannot name them."""
+def _kueue_victim_rows(report: PreemptReport) -> Iterator[Row]:
+    """Yield a row with all workloads that Kueue evicts, if they are too many for the verdict."""
     names = [name for _, name, _ in report.evicted_workloads]
     if len(names) > MAX_NAMES_LISTED:
         yield Row(Label.PREEMPTION, f"evicts {join_all(names)}", is_replayed=True)
 
 
 def _tone(report: PreemptReport) -> Tone:
+    """Return how good or bad the verdict is, which gives its colour."""
     if not report.has_pending_pod:
         return Tone.NEUTRAL
-    if report.solved:
+    if report.solved:  # the evictions may still leave other workloads short of pods
         return Tone.WAITS if report.left_short else Tone.RIGHT
-    is_open = report.not_checked or report.undecided_by or report.under_way
-    return Tone.WAITS if is_open or report.helps_only_some else Tone.WRONG
+    is_undecided = report.not_checked or report.undecided_by or report.under_way
+    return Tone.WAITS if is_undecided or report.helps_only_some else Tone.WRONG
 
 
-def _replayed_with(report: PreemptReport) -> str:
+def _describe_replay(report: PreemptReport) -> str:
+    """Return the sentence that names the scheduler or the version of Kueue that was replayed."""
     if not report.has_pending_pod:
         return "Nothing was replayed."
-    if (queued := report.admission) is None:
+    if (admission := report.admission) is None:
         return f"Replayed with {report.scheduler_name}."
-    if not queued.replayed_with:
+    if not admission.replayed_with:
         return "Kueue was not replayed."
-    scheduler = f" and {report.scheduler_name}" if queued.nodes_replayed else ""
-    return f"Replayed with {queued.replayed_with}{scheduler}."
+    and_scheduler = f" and {report.scheduler_name}" if admission.nodes_replayed else ""
+    return f"Replayed with {admission.replayed_with}{and_scheduler}."

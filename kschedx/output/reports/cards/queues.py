@@ -1,4 +1,8 @@
-"""The card of `kschedx queues`."""
+"""Builds the card of `kschedx queues`, which shows how batch queues share the cluster.
+
+A "card" is an answer as people read it, in any output format. This one has only the opening
+sentences and the notes. The renderer puts the tables of the queues between them.
+"""
 
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.output.reports.cards.card import Card, Tone
@@ -6,7 +10,7 @@ from kschedx.output.reports.queues import QueuesReport
 
 
 def queues_card(report: QueuesReport) -> Card:
-    """Return the verdict and the notes. The tables of amounts stand between them."""
+    """Return the card with the report's opening sentences and its notes."""
     return Card(
         verdict=report.message,
         tone=Tone.NEUTRAL,

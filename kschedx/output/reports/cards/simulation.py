@@ -1,4 +1,8 @@
-"""What the cards of all simulated changes have in common."""
+"""Chooses the colour of the verdict on a simulated change, such as a rollout or a drain.
+
+The change's "assessment" lists its risks and doubts, and sums them up in a verdict such as "OK" or
+"Stuck". A `Tone` stands for the colour in which that verdict is shown.
+"""
 
 from typing import Final
 
@@ -14,5 +18,5 @@ _TONES: Final = {
 
 
 def tone_of(assessment: Assessment) -> Tone:
-    """Return how good or bad a verdict is."""
+    """Return how good or bad the assessment's verdict is. Verdicts not in `_TONES` are bad."""
     return _TONES.get(assessment.verdict, Tone.WRONG)

@@ -1,4 +1,9 @@
-"""The cards of `kschedx simulate-upgrade`, for one workload and for several."""
+"""Builds the cards of `kschedx simulate-upgrade`, which says whether rollouts would complete.
+
+A "card" is an answer as people read it, in any output format: a verdict, "rows" of labelled facts,
+and fixes. The card for several workloads has a list with one entry for each rollout. Those
+workloads either change `together`, as in one deploy, or each is restarted on its own.
+"""
 
 from collections import Counter
 from collections.abc import Iterator
@@ -26,10 +31,14 @@ def rollout_card(report: RolloutReport) -> Card:
     rows = report.rows
     to_do = _what_to_do(report)
     if report.already_pending and not any(fix.replayed for fix in report.fixes):
-        first = f"{report.already_pending} is Pending even now, so solve that first"
-        rows += (Row(Label.CHECK, first, (kschedx("why", report.already_pending),)),)
+        # A pod waits even before the rollout, and no simulated fix helps. Refer to `why` instead.
+        text = f"{report.already_pending} is Pending even now, so solve that first"
+        command = kschedx("why", report.already_pending)
+        rows += (Row(Label.CHECK, text, lines=(command,)),)
         to_do = WhatToDo(Fixes(avoid=report.avoid), is_needed=False)
-    moments = (Moment(format_duration(e.at_seconds), e.message) for e in report.key_events)
+    moments = (
+        Moment(format_duration(event.at_seconds), event.message) for event in report.key_events
+    )
     return Card(
         verdict=report.message,
         tone=tone_of(report.assessment),
@@ -38,76 +47,115 @@ def rollout_card(report: RolloutReport) -> Card:
         timeline=tuple(moments),
         outlook=report.outlook,
         what_to_do=to_do,
-        basis=(*_duration(report), report.footer, *report.limits),
+        basis=(*_describe_duration(report), report.footer, *report.limits),
     )
 
 
 def _what_to_do(report: RolloutReport) -> WhatToDo:
-    is_later = report.under_way or any(RecreatePods.code in fix.codes for fix in report.fixes)
-    is_before = any(fix.replayed for fix in report.fixes) and not is_later
-    heading = "What to do before the rollout" if is_before else "What to do"
+    """Return the section of fixes. Its heading says if they are to be made before the rollout."""
+    recreates_pods = any(RecreatePods.code in fix.codes for fix in report.fixes)
+    has_simulated_fix = any(fix.replayed for fix in report.fixes)
+    is_beforehand = has_simulated_fix and not (report.under_way or recreates_pods)
+    heading = "What to do before the rollout" if is_beforehand else "What to do"
     fixes = Fixes(report.fixes, report.avoid, report.rejected_fixes, check=report.check)
     return WhatToDo(fixes, heading, is_needed=report.searched)
 
 
-def _duration(report: RolloutReport) -> Iterator[str]:
+def _describe_duration(report: RolloutReport) -> Iterator[str]:
+    """Yield a sentence on how long the rollout takes, if it completes.
+
+    There is none if a long termination grace period inflates the time, as pods may stop sooner.
+    """
     if report.outcome is RolloutOutcome.COMPLETES and not report.long_grace:
         yield f"In the simulation, it takes {format_duration(report.worst.seconds)}."
 
 
 def rollout_list_card(report: RolloutList, *, details: bool = False) -> Card:
-    """Return the card of several rollouts. Those with nothing to report share the last entry."""
-    plain = [] if details else [each for each in report.rollouts if each.is_plain]
-    listed = [each for each in report.rollouts if details or not each.is_plain]
-    shown = listed if details else listed[:_MAX_ENTRIES]
-    entries = [_entry(each, _key(each, report), details=details) for each in shown]
-    if plain:
-        names = join_few_names([str(each.workload) for each in plain])
-        entries.append(CardEntry(_key(plain[0], report), names))
-    rest = Counter(_key(each, report) for each in listed[len(shown) :])
-    more = join_all([f"{count} {outcome}" for outcome, count in rest.items()])
-    first = next((each.workload for each in report.rollouts if _has_more(each, report)), None)
-    harmless = if_doubts_are_harmless(sum(each.ends_well for each in report.rollouts), "rollout")
-    target = first and f"{first.kind.lower()}/{first.namespace}/{first.name}"
+    """Return the card of several rollouts. `details` stands for --details."""
+    entries, more_entries = _list_entries(report, details=details)
+    if report.together:
+        table = report.assessment.table(report.effects)
+    else:
+        table = table_of(harmed_effects(report.effects))
+    only_doubtful_count = sum(rollout.ends_well for rollout in report.rollouts)
+    outlook_sentences = (
+        *report.story,
+        *_describe_added_node(report),
+        if_doubts_are_harmless(only_doubtful_count, "rollout"),
+    )
     return Card(
         verdict=report.message,
         tone=tone_of(report.assessment),
         rows=report.shown_rows,
-        table=report.assessment.table(report.effects)
-        if report.together
-        else table_of(harmed_effects(report.effects)),
-        entries=tuple(entries),
-        more_entries=f"Not listed, with a cause or harm: {more}" if more else "",
-        outlook=" ".join(filter(None, (*report.story, *_with_one_more_node(report), harmless))),
-        next_question=NextQuestion("More on the first", "simulate-upgrade", target)
-        if target
-        else None,
+        table=table,
+        entries=entries,
+        more_entries=more_entries,
+        outlook=" ".join(filter(None, outlook_sentences)),
+        next_question=_next_question(report),
         basis=(report.footer, *report.limits),
     )
 
 
-def _has_more(rollout: RolloutSummary, report: RolloutList) -> bool:
+def _list_entries(report: RolloutList, *, details: bool) -> tuple[tuple[CardEntry, ...], str]:
+    """Return the entries of the list, and a line that counts the rollouts without an entry.
+
+    Without `details`, the rollouts that have nothing to report share the last entry.
+    """
+    uneventful = [] if details else [rollout for rollout in report.rollouts if rollout.is_plain]
+    notable = [rollout for rollout in report.rollouts if details or not rollout.is_plain]
+    shown = notable if details else notable[:_MAX_ENTRIES]
+    entries = [_entry(rollout, _entry_key(rollout, report), details=details) for rollout in shown]
+    if uneventful:
+        names = join_few_names([str(rollout.workload) for rollout in uneventful])
+        entries.append(CardEntry(_entry_key(uneventful[0], report), names))
+    omitted_counts = Counter(_entry_key(rollout, report) for rollout in notable[len(shown) :])
+    omitted = join_all([f"{count} {key}" for key, count in omitted_counts.items()])
+    return tuple(entries), f"Not listed, with a cause or harm: {omitted}" if omitted else ""
+
+
+def _next_question(report: RolloutList) -> NextQuestion | None:
+    """Suggest asking about the first workload whose own answer says more; None if none does."""
+    for rollout in report.rollouts:
+        if _own_answer_says_more(rollout, report):
+            workload = rollout.workload
+            target = f"{workload.kind.lower()}/{workload.namespace}/{workload.name}"
+            return NextQuestion("More on the first", "simulate-upgrade", target)
+    return None
+
+
+def _own_answer_says_more(rollout: RolloutSummary, report: RolloutList) -> bool:
     """Return whether the question about this workload alone has a cause or a fix to add."""
     return rollout.outcome.stops or bool(rollout.assessment.issues and not report.together)
 
 
-def _key(rollout: RolloutSummary, report: RolloutList) -> str:
-    """Return a rollout's verdict. Those of one change share it, and differ in their outcomes."""
+def _entry_key(rollout: RolloutSummary, report: RolloutList) -> str:
+    """Return the word in the list's first column, which is usually the rollout's verdict.
+
+    Rollouts that change together all have the same verdict, so they show their outcomes instead,
+    such as "deadlock".
+    """
     return rollout.outcome if report.together else rollout.assessment.verdict
 
 
 def _entry(rollout: RolloutSummary, key: str, *, details: bool) -> CardEntry:
     title = ": ".join(filter(None, (str(rollout.workload), rollout.cause)))
-    if rollout.cause.startswith(f"{rollout.workload} "):
+    if rollout.cause.startswith(f"{rollout.workload} "):  # do not name the workload twice
         title = rollout.cause
-    step = f"step {rollout.step} of {rollout.steps}: " if rollout.outcome.finding else ""
+    may_get_stuck = rollout.outcome.finding
+    step = f"step {rollout.step} of {rollout.steps}: " if may_get_stuck else ""
     text = f"{step}{rollout.details}" if details else ""
     return CardEntry(key, title, text, rollout.rows)
 
 
-def _with_one_more_node(report: RolloutList) -> Iterator[str]:
-    node, count = max(report.room.items(), key=lambda pair: pair[1], default=("", 0))
-    stuck = sum(each.outcome.finding for each in report.rollouts)
-    if count:
-        which = inflect(stuck, "the stuck rollout", f"{count} of the {stuck} stuck rollouts")
-        yield f"If you {node}, {which} {inflect(count, 'completes', 'complete')} (simulated)."
+def _describe_added_node(report: RolloutList) -> Iterator[str]:
+    """Yield a sentence on the added node that lets the most stuck rollouts complete, if any."""
+    # `room` maps an action that adds one node to the number of rollouts that it helps.
+    action, helped_count = max(report.room.items(), key=lambda pair: pair[1], default=("", 0))
+    if not helped_count:
+        return
+    stuck_count = sum(rollout.outcome.finding for rollout in report.rollouts)
+    subject = inflect(
+        stuck_count, "the stuck rollout", f"{helped_count} of the {stuck_count} stuck rollouts"
+    )
+    verb = inflect(helped_count, "completes", "complete")
+    yield f"If you {action}, {subject} {verb} (simulated)."

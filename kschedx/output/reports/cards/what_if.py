@@ -1,4 +1,9 @@
-"""The cards of `kschedx try`, `simulate-failure`, `--each`, and `max`."""
+"""Builds the cards that answer "what if" questions.
+
+The questions are `kschedx try` (a kubectl command or a script), `simulate-failure`, `max`, and the
+option `--each` (every node in turn). A "card" is an answer as people read it, in any output format:
+a verdict, labelled facts, a table of the effects on Ready pods, and fixes.
+"""
 
 from kschedx.advice.fix import Fixes
 from kschedx.base.record import replace
@@ -12,7 +17,7 @@ from kschedx.output.reports.what_if import NodeCaseList, ScriptReport, WhatIfRep
 
 
 def what_if_card(report: WhatIfReport, *, details: bool = False) -> Card:
-    """Return the card of a script, a failure, a list of cases or a maximum."""
+    """Return the card of any "what if" report. `details` stands for --details."""
     card = Card(
         verdict=report.message,
         tone=tone_of(report.assessment),
@@ -25,25 +30,30 @@ def what_if_card(report: WhatIfReport, *, details: bool = False) -> Card:
         basis=(report.footer, *report.limits),
     )
     if isinstance(report, NodeCaseList):
-        return replace(
-            card, table=table_of(()), entries=tuple(fragile_entries(report, details=details))
-        )
-    return (
-        _with_timeline(card, report, details=details) if isinstance(report, ScriptReport) else card
-    )
+        # For --each, a list of the harmed workloads replaces the table of effects.
+        entries = tuple(fragile_entries(report, details=details))
+        return replace(card, table=table_of(()), entries=entries)
+    if isinstance(report, ScriptReport):
+        return _with_timeline(card, report, details=details)
+    return card
 
 
 def _with_timeline(card: Card, report: ScriptReport, *, details: bool) -> Card:
-    """Take the timeline and the fixes from the card of the script's rollout or drain."""
+    """Return a script's card with the timeline and the fixes of its rollout or drain.
+
+    If the script has both, the drain is used only if it may get stuck.
+    """
     if report.drain is not None and (report.drain.outcome.finding or report.rollout is None):
-        part = drain_card(report.drain, details=details)
+        inner_card = drain_card(report.drain, details=details)
     elif report.rollout is not None:
-        part = rollout_card(report.rollout)
+        inner_card = rollout_card(report.rollout)
     else:
         return card
-    has_its_fixes = part.what_to_do and part.what_to_do.fixes.items == report.fixes
+    # For the same fixes, the inner card's section says more, such as which changes to avoid.
+    inner_to_do = inner_card.what_to_do
+    has_same_fixes = inner_to_do and inner_to_do.fixes.items == report.fixes
     return replace(
         card,
-        timeline=part.timeline,
-        what_to_do=part.what_to_do if has_its_fixes else card.what_to_do,
+        timeline=inner_card.timeline,
+        what_to_do=inner_to_do if has_same_fixes else card.what_to_do,
     )

@@ -1,4 +1,10 @@
-"""The card of `kschedx why`."""
+"""Builds the cards of `kschedx why`, which says why pods are Pending.
+
+A "card" is an answer as people read it, in any output format: a verdict, "rows" of labelled facts,
+and numbered fixes. For a pod or a workload, the main card shows one "featured" explanation in full,
+and only lists any other causes. For all Pending pods, it is an "overview" that lists every cause.
+With --details, each listed cause gets a card of its own.
+"""
 
 from collections.abc import Iterator
 from typing import Final
@@ -17,7 +23,9 @@ from kschedx.output.reports.overview import OverviewRow
 from kschedx.output.reports.why import WhyReport, workload_headline
 
 Explained = AdmissionExplanation | Explanation | ExplainedWorkload
+"""What a card can be about: a job that waits for Kueue, pods, or a workload itself."""
 MAX_REPORTS: Final = 3
+"""The number of problems of nearby objects that the card lists under "Also reported"."""
 _TONES: Final = {
     Situation.FITS_NOW: Tone.RIGHT,
     Situation.ALREADY_PLACED: Tone.NEUTRAL,
@@ -27,33 +35,40 @@ _TONES: Final = {
     Situation.HELD_BY_GATES: Tone.WAITS,
     Situation.BEING_DELETED: Tone.WAITS,
 }
-_ON_DEAD_NODE: Final = ("on-dead-node", "pods-on-dead-node")
+_DEAD_NODE_CODES: Final = ("on-dead-node", "pods-on-dead-node")
+"""The codes of the diagnoses for pods whose node does not respond."""
 
 
 def why_card(report: WhyReport) -> Card:
     """Return the card about the pod or workload that was asked about, or else the overview."""
+    # The explanation that the card shows in full; None for an overview.
     main = report.featured_explanation or report.admission or report.shown_workload
-    listed = _listed_causes(report)
-    entries, more_entries = overview_entries(listed, by_pod=main is not None)
-    first = "More on the first" if main is None else "More on the next reason"
-    questions = (NextQuestion(first, "why", row.workload_target or row.target) for row in listed)
+    listed_causes = _listed_causes(report)
+    entries, more_entries = overview_entries(listed_causes, by_pod=main is not None)
+    next_question = None
+    if listed_causes:
+        first = listed_causes[0]
+        introduction = "More on the first" if main is None else "More on the next reason"
+        next_question = NextQuestion(introduction, "why", first.workload_target or first.target)
+    also_reported = report.also_reported.items[:MAX_REPORTS]
     return Card(
         verdict=report.message,
         tone=_tone(report),
-        rows=fit_rows_to_card(_rows(report), keep=(Label.PREEMPTION,)),
+        rows=fit_rows_to_card(_main_card_rows(report), keep=(Label.PREEMPTION,)),
         table=table_of(report.effects),
         entries=entries,
         more_entries=more_entries,
         entries_heading="" if main is None else "Other reasons",
         outlook=" ".join(main.diagnosis.outlook) if main else "",
-        also_reported=tuple(each.text for each in report.also_reported.items[:MAX_REPORTS]),
-        what_to_do=None if report.node else _what_to_do(report),
-        next_question=next(questions, None),
+        also_reported=tuple(statement.text for statement in also_reported),
+        what_to_do=None if report.node else _what_to_do(report),  # --node shows no fixes
+        next_question=next_question,
         basis=tuple(filter(None, (report.footer, report.recorded, *report.limits))),
     )
 
 
-def _rows(report: WhyReport) -> Iterator[Row]:
+def _main_card_rows(report: WhyReport) -> Iterator[Row]:
+    """Yield all rows of the main card, before they are sorted and shortened."""
     if report.admission is not None:
         yield from report.admission.diagnosis.rows
     if report.featured_explanation is not None:
@@ -68,63 +83,87 @@ def _listed_causes(report: WhyReport) -> tuple[OverviewRow, ...]:
     """Return the causes that the card does not show in full."""
     if report.is_overview:
         return report.overview
-    return () if report.has_one_answer else report.overview[1:]
+    if report.has_one_answer:  # the featured explanation's fix helps all pods
+        return ()
+    return report.overview[1:]  # the first cause is shown in full
 
 
 def _pod_rows(explanation: Explanation) -> Iterator[Row]:
+    """Yield the rows of a pod's diagnosis, and those on a higher priority.
+
+    A row that the latter make redundant is left to --details.
+    """
     for row in explanation.diagnosis.rows:
         yield row.as_detail() if row == explanation.implied_row else row
     yield from explanation.priority_rows
 
 
 def other_cards(report: WhyReport) -> Iterator[tuple[Card, Explained]]:
-    """Yield the card of each cause that the main card only lists, with what it explains."""
+    """Yield a card for each cause that the main card only lists, together with its explanation."""
     for admission in report.admissions:
         if admission is not report.admission:
-            yield _card(report, admission.message, admission, admission.diagnosis.rows), admission
-    for each in report.shown:
-        if each is not report.featured_explanation:
-            rows = in_label_order((*_pod_rows(each), *each.doubts()))
-            tone = Tone.WRONG if each.stuck else situation_tone(each.situation)
-            yield replace(_card(report, each.message, each, rows), tone=tone), each
-    for state in report.faulty:
-        outlook = " ".join(state.diagnosis.outlook)
-        card = Card(verdict=workload_headline(state), rows=state.diagnosis.rows, outlook=outlook)
-        yield card, state
+            card = _card_with_fixes(report, admission.message, admission, admission.diagnosis.rows)
+            yield card, admission
+    for explanation in report.shown:
+        if explanation is not report.featured_explanation:
+            rows = in_label_order((*_pod_rows(explanation), *explanation.doubts()))
+            tone = Tone.WRONG if explanation.stuck else situation_tone(explanation.situation)
+            card = _card_with_fixes(report, explanation.message, explanation, rows)
+            yield replace(card, tone=tone), explanation
+    for workload in report.faulty:
+        card = Card(
+            verdict=workload_headline(workload),
+            rows=workload.diagnosis.rows,
+            outlook=" ".join(workload.diagnosis.outlook),
+        )
+        yield card, workload
 
 
-def _card(
+def _card_with_fixes(
     report: WhyReport,
     verdict: str,
-    about: AdmissionExplanation | Explanation,
+    explanation: AdmissionExplanation | Explanation,
     rows: tuple[Row, ...],
 ) -> Card:
     return Card(
         verdict=verdict,
         rows=rows,
-        outlook=" ".join(about.diagnosis.outlook),
-        what_to_do=_numbered(report, about.fixes),
+        outlook=" ".join(explanation.diagnosis.outlook),
+        what_to_do=_numbered_section(report, explanation.fixes),
     )
 
 
 def _what_to_do(report: WhyReport) -> WhatToDo | None:
+    """Return the main card's fixes: those for Kueue, for the featured pod, or for the workload.
+
+    The workload's own fixes are used only if the report explains no pod. None means no section.
+    """
     featured = report.featured_explanation
     admission = report.admission
     if admission is not None and admission.fixes is not None:
-        return _numbered(report, admission.fixes)
+        return _numbered_section(report, admission.fixes)
     if featured is not None and featured.fixes is not None:
-        return _numbered(report, featured.fixes, is_needed=not featured.solves_itself)
-    return None if report.pod_count else _numbered(report, report.creation_fixes)
+        return _numbered_section(report, featured.fixes, is_needed=not featured.solves_itself)
+    return None if report.pod_count else _numbered_section(report, report.creation_fixes)
 
 
-def _numbered(report: WhyReport, fixes: Fixes | None, *, is_needed: bool = True) -> WhatToDo | None:
+def _numbered_section(
+    report: WhyReport, fixes: Fixes | None, *, is_needed: bool = True
+) -> WhatToDo | None:
+    """Return the section for `fixes`, with the numbers that they have in the whole report.
+
+    Return None if `fixes` is None, which means that there was no search for fixes.
+    """
     if fixes is None:
         return None
     return WhatToDo(fixes, numbers=tuple(report.numbers(fixes)), is_needed=is_needed)
 
 
 def workload_fixes(report: WhyReport) -> WhatToDo | None:
-    """Return the fixes for a workload itself, if its Pending pods have the main card's."""
+    """Return a second section of fixes, for a workload that has Pending pods too; else None.
+
+    The main card then has the fixes for the pods, and this section those for the workload itself.
+    """
     fixes = report.creation_fixes if report.pod_count else None
     heading = f"What to do about {report.asked}"
     return WhatToDo(fixes, heading, tuple(report.numbers(fixes))) if fixes else None
@@ -136,11 +175,13 @@ def situation_tone(situation: Situation) -> Tone:
 
 
 def _tone(report: WhyReport) -> Tone:
+    """Return how good or bad the main card's verdict is, which gives its colour."""
     if report.admission is not None:
         return Tone.WRONG if report.admission.finding else Tone.NEUTRAL
     main = report.featured_explanation or report.workload
-    if report.dead_nodes or (main and main.diagnosis.code in _ON_DEAD_NODE):
+    if report.dead_nodes or (main and main.diagnosis.code in _DEAD_NODE_CODES):
         return Tone.WRONG
-    if not report.asked and not report.explanations[0].stuck:
+    is_about_one_pod = not report.asked
+    if is_about_one_pod and not report.explanations[0].stuck:
         return situation_tone(report.explanations[0].situation)
     return Tone.WRONG if report.finding or report.crashing else Tone.RIGHT
